@@ -1,5 +1,5 @@
 # What a reviewer need not look for. Run it with `make style`; the version is pinned in test/tools. The few house rules
-# that no linter knows are patterns in test/rules/policy.
+# that no linter knows are patterns in test/documents/policy.
 version: "2"
 
 run:
@@ -56,7 +56,7 @@ linters:
   #   gocognit, gocyclo, maintidx cyclop measures the same
   #   godot, wsl, nlreturn, lll   taste; gofumpt decides about form
   #   ireturn, interfacebloat     cannot tell a seam from a habit
-  #   mnd                         test/rules/policy looks after durations; other numbers have names where it helps
+  #   mnd                         test/documents/policy looks after durations; other numbers have names where it helps
   #   nilnil                      "none" is a good answer in several places
   #   paralleltest, tparallel     do not see our helpers
   #   prealloc, perfsprint        speed that nothing here needs
@@ -83,7 +83,7 @@ linters:
             - {pkg: github.com/kesita/platform/worker, desc: other teams import coordination without our workers}
             - {pkg: github.com/kesita/platform/cmd, desc: other teams import coordination without our programs}
         ground-floor:
-          files: ["**/coordination/{event,loop,pgerr,placement,sqlfile,timing}/*.go", "!$test"]
+          files: ["**/coordination/{event,loop,pgerr,sqlfile,timing}/*.go", "!$test"]
           list-mode: lax
           allow: &ground
             - github.com/kesita/platform/coordination/event
@@ -94,12 +94,12 @@ linters:
           deny: &higher
             - {pkg: github.com/kesita/platform, desc: this package stands higher in coordination}
         first-floor:
-          files: ["**/coordination/{journal,lease}/*.go", "!$test"]
+          files: ["**/coordination/lease/*.go", "!$test"]
           list-mode: lax
           allow: *ground
           deny: *higher
         second-floor:
-          files: ["**/coordination/{schema,workflow,recovery,monitor,inspect}/*.go", "!$test"]
+          files: ["**/coordination/{journal,workflow,recovery,monitor,inspect}/*.go", "!$test"]
           list-mode: lax
           allow:
             - github.com/kesita/platform/coordination/event
@@ -109,7 +109,6 @@ linters:
             - github.com/kesita/platform/coordination/timing
             - github.com/kesita/platform/coordination/journal
             - github.com/kesita/platform/coordination/lease
-            - github.com/kesita/platform/coordination/schema
             - github.com/kesita/platform/coordination/workflow
           deny: *higher
         sdk:

@@ -10,7 +10,7 @@ TOOL := go tool -modfile=test/tools/go.mod
 # Without cmd/kesita/image, whose tests compile every program.
 PROGRAMS := ./cmd/kesita/command ./cmd/provider/...
 # What make test runs. The suite comes first: it waits for leases while the others compute.
-QUICK := ./test/suite ./worker/... ./coordination/... $(PROGRAMS) ./test/run ./test/scenario ./test/scenario/evidence
+QUICK := ./test/failure/suite ./worker/... ./coordination/... $(PROGRAMS) ./test/harness/run ./test/scenario ./test/scenario/evidence
 # But for these, which measure costs, make crowds, try every hole, compile programs or need setpriv: make check runs them.
 SLOW := ^Test(TheCostOf|ABurstOf|AWeakenedGuardIsFoundByTrying|AHoleInTheFence|TheGuidesTestPasses|ARealWorkerTellsOfWork|TheDocumentsOfASubfolder|.*HoweverBusy)|^TestRecovery$$/^TenThousand
 # What the race detector sees.
@@ -20,11 +20,13 @@ CONTAINERS := ./test/deployment/image
 TERRAFORM := ./test/deployment/terraform ./test/deployment/azure/terraform ./test/deployment/release
 # These need both.
 STAGING := ./test/deployment/verify ./test/deployment/infra/...
+# The harness's own tests, but for those of the runner, which make test has.
+HARNESS = $(filter-out %/run,$(shell go list ./test/harness/...))
 # These hold real workers to deadlines, which a machine that computes beside them cannot keep.
-PROCESSES := ./test/failure ./test/failure/sdk ./test/documents/runbooks ./test/scenario/usage ./test/scenario/containers ./test/harness/...
+PROCESSES = ./test/failure ./test/failure/sdk ./test/documents/runbooks ./test/scenario/usage ./test/scenario/containers $(HARNESS)
 
 # It says how far the tests are, and how to repeat those that failed.
-RUN := go run ./test/run
+RUN := go run ./test/harness/run
 
 .PHONY: help
 help: ## this list
@@ -45,7 +47,7 @@ test: ## unit and database tests, and workers that are killed, frozen and poison
 
 .PHONY: suite
 suite: ## seven tests of workers that are killed, frozen and poisoned, one of them through the production lease
-	@$(RUN) -vet=off -timeout 10m ./test/suite
+	@$(RUN) -vet=off -timeout 10m ./test/failure/suite
 
 # First make test; then all that computes, side by side; then what holds workers to deadlines, alone or beside what is nice. Each stage
 # runs, also after one that failed. FAILURES gets the commands that repeat a failure, which the end shows once more.

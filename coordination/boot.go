@@ -11,7 +11,6 @@ import (
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/pgerr"
-	"github.com/kesita/platform/coordination/schema"
 
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/timing"
@@ -74,11 +73,11 @@ func bySentinel(err error) (d Diagnosis, known bool) {
 		return fatal(event.NotAWorker, ExitPermission), true
 	case errors.Is(err, lease.ErrOtherApplication):
 		return fatal(event.OtherApplication, ExitConfiguration), true
-	case errors.Is(err, schema.ErrOld):
+	case errors.Is(err, journal.ErrSchemaOld):
 		return fatal(event.SchemaMissing, ExitSchema), true
-	case errors.Is(err, schema.ErrChanged):
+	case errors.Is(err, journal.ErrFenceChanged):
 		return fatal(event.GuardsIncomplete, ExitSchema), true
-	case errors.Is(err, schema.ErrNew), errors.Is(err, journal.ErrCatalog):
+	case errors.Is(err, journal.ErrSchemaNew), errors.Is(err, journal.ErrCatalog):
 		return fatal(event.CatalogMismatch, ExitSchema), true
 	case errors.Is(err, lease.ErrEndpoint), errors.Is(err, lease.ErrPlaintext), errors.Is(err, ErrConfiguration), errors.Is(err, timing.ErrUnsafe):
 		return fatal(event.Configuration, ExitConfiguration), true

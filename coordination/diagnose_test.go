@@ -14,7 +14,6 @@ import (
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/pgerr"
-	"github.com/kesita/platform/coordination/schema"
 
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/timing"
@@ -58,9 +57,9 @@ func TestEveryStartUpErrorHasItsVerdict(t *testing.T) {
 		"missing schema":              {state("3F000"), fatal(event.SchemaMissing, coordination.ExitSchema)},
 		"missing table":               {state("42P01"), fatal(event.SchemaMissing, coordination.ExitSchema)},
 		"missing function":            {state("42883"), fatal(event.SchemaMissing, coordination.ExitSchema)},
-		"old coordination schema":     {schema.ErrOld, fatal(event.SchemaMissing, coordination.ExitSchema)},
-		"new coordination schema":     {schema.ErrNew, fatal(event.CatalogMismatch, coordination.ExitSchema)},
-		"changed fence":               {schema.ErrChanged, fatal(event.GuardsIncomplete, coordination.ExitSchema)},
+		"old coordination schema":     {journal.ErrSchemaOld, fatal(event.SchemaMissing, coordination.ExitSchema)},
+		"new coordination schema":     {journal.ErrSchemaNew, fatal(event.CatalogMismatch, coordination.ExitSchema)},
+		"changed fence":               {journal.ErrFenceChanged, fatal(event.GuardsIncomplete, coordination.ExitSchema)},
 		"unguarded table":             {state("KF007"), fatal(event.GuardsIncomplete, coordination.ExitSchema)},
 		"foreign catalog (server)":    {state("KF008"), fatal(event.CatalogMismatch, coordination.ExitSchema)},
 		"foreign catalog":             {journal.ErrCatalog, fatal(event.CatalogMismatch, coordination.ExitSchema)},

@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/coordination/journal"
-	"github.com/kesita/platform/coordination/journal/journaltest"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/pgerr"
+	"github.com/kesita/platform/test/harness/journaltest"
 
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/recovery"

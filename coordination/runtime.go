@@ -19,7 +19,6 @@ import (
 	"github.com/kesita/platform/coordination/monitor"
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/coordination/recovery"
-	"github.com/kesita/platform/coordination/schema"
 	"github.com/kesita/platform/coordination/workflow"
 )
 
@@ -92,7 +91,7 @@ func (r *Runtime) checkDatabase(ctx context.Context) error {
 	if err := lease.Verify(ctx, r.control, r.identity.ExecutorID, r.config.Application); err != nil {
 		return err
 	}
-	if err := schema.This().Verify(ctx, r.control, r.config.Application); err != nil {
+	if err := journal.ThisBuild().Verify(ctx, r.control, r.config.Application); err != nil {
 		return err
 	}
 	if err := journal.CheckCatalog(ctx, r.control); err != nil {

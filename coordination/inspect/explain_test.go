@@ -11,8 +11,8 @@ import (
 
 	"github.com/kesita/platform/coordination/inspect"
 	"github.com/kesita/platform/coordination/journal"
-	"github.com/kesita/platform/coordination/journal/journaltest"
 	"github.com/kesita/platform/test/harness/fixture"
+	"github.com/kesita/platform/test/harness/journaltest"
 )
 
 // scene is one situation: everything in it belongs to one version and one queue.

@@ -9,21 +9,20 @@ import (
 
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
-	"github.com/kesita/platform/coordination/schema"
 )
 
 // compareSchema: the SQL in the database is that of this release, or a newer one that serves it.
 func (e *examination) compareSchema(ctx context.Context, tx pgx.Tx) error {
-	this := schema.This()
+	this := journal.ThisBuild()
 	err := this.Verify(ctx, tx, e.place.application)
 	switch {
-	case errors.Is(err, schema.ErrOld), errors.Is(err, schema.ErrNew):
+	case errors.Is(err, journal.ErrSchemaOld), errors.Is(err, journal.ErrSchemaNew):
 		e.add(Finding{Check: CoordinationSchema, Severity: Error, Object: e.place.application, Detail: err.Error()})
 		return nil
-	case errors.Is(err, schema.ErrChanged) && e.place.schemaVersion > this.Version:
+	case errors.Is(err, journal.ErrFenceChanged) && e.place.schemaVersion > this.Version:
 		e.add(Finding{Check: GuardFunction, Severity: Error, Object: "workflow_coordination", Detail: err.Error()})
 		return nil
-	case e.place.schemaVersion > this.Version, err != nil && !errors.Is(err, schema.ErrChanged):
+	case e.place.schemaVersion > this.Version, err != nil && !errors.Is(err, journal.ErrFenceChanged):
 		return err
 	}
 	if err := e.compareFunctions(ctx, tx, Error, lease.Source()); err != nil {

@@ -13,8 +13,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/kesita/platform/coordination/inspect"
-	"github.com/kesita/platform/coordination/journal/journaltest"
 	"github.com/kesita/platform/test/harness/fixture"
+	"github.com/kesita/platform/test/harness/journaltest"
 	"github.com/kesita/platform/test/harness/postgres"
 )
 

@@ -13,8 +13,8 @@ import (
 	"github.com/kesita/platform/coordination"
 	"github.com/kesita/platform/coordination/inspect"
 	"github.com/kesita/platform/coordination/journal"
-	"github.com/kesita/platform/coordination/journal/journaltest"
 	"github.com/kesita/platform/test/harness/fixture"
+	"github.com/kesita/platform/test/harness/journaltest"
 )
 
 const (

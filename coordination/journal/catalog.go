@@ -69,7 +69,7 @@ var pauseSQL string
 //go:embed sql/steps.sql
 var stepsSQL string
 
-// Source returns the functions that touch the SDK's tables, in order. Package schema installs them.
+// Source returns the functions that touch the SDK's tables, in order. A Build installs them.
 func Source() []string {
 	return []string{catalogSQL, clientSQL, stepSQL, waitSQL, scheduleSQL, queuesSQL, takeoverSQL, setAsideSQL, claimsSQL, quarantineSQL, retentionSQL, operatorSQL, cancelSQL, pauseSQL, stepsSQL, upgradeSQL}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/coordination/journal"
-	"github.com/kesita/platform/coordination/journal/journaltest"
 	"github.com/kesita/platform/test/harness/fixture"
+	"github.com/kesita/platform/test/harness/journaltest"
 )
 
 // claimer claims rows as the SDK does: it looks in a snapshot, and changes the rows that it chose.

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/coordination/journal"
-	"github.com/kesita/platform/coordination/journal/journaltest"
+	"github.com/kesita/platform/test/harness/journaltest"
 )
 
 // How often work may lose its worker.

@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/coordination/journal"
-	"github.com/kesita/platform/coordination/journal/journaltest"
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/test/harness/fixture"
+	"github.com/kesita/platform/test/harness/journaltest"
 )
 
 // rules are named by what they prove; each gets a crowd of its own in one shared database.

@@ -1,8 +1,4 @@
-// Package schema installs the SQL of the fence and of the journal's functions in a service's database, as one thing with one version.
-//
-// The newest version stays, in whatever order migrations run: an older build finds a newer version, changes nothing, and checks that the
-// newer one still serves it. A worker checks at its start that the fence in the database is the one that a migration installed.
-package schema
+package journal
 
 import (
 	"context"
@@ -14,7 +10,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/sqlfile"
 )
@@ -24,12 +19,12 @@ import (
 const serves = 2
 
 var (
-	// ErrOld says that the database has an older version than this build needs.
-	ErrOld = errors.New("coordination schema is too old: run the migration of this release")
-	// ErrNew says that the database has a newer version, which does not serve this build any more.
-	ErrNew = errors.New("coordination schema is too new: deploy a newer release")
-	// ErrChanged says that the functions of the fence are not those that the last migration installed.
-	ErrChanged = errors.New("functions of the fence were changed after the migration: run the migration again")
+	// ErrSchemaOld says that the database has an older version than this build needs.
+	ErrSchemaOld = errors.New("coordination schema is too old: run the migration of this release")
+	// ErrSchemaNew says that the database has a newer version, which does not serve this build any more.
+	ErrSchemaNew = errors.New("coordination schema is too new: deploy a newer release")
+	// ErrFenceChanged says that the functions of the fence are not those that the last migration installed.
+	ErrFenceChanged = errors.New("functions of the fence were changed after the migration: run the migration again")
 )
 
 // versions has a line for each version: the fingerprint of its SQL. go generate adds one when the SQL was changed.
@@ -37,13 +32,16 @@ var (
 //go:embed versions.txt
 var versions string
 
-//go:embed rights.sql
+//go:embed sql/rights.sql
 var rightsSQL string
 
-//go:embed queries.sql
-var queries sqlfile.Queries
+//go:embed sql/schema.sql
+var schemaQueries sqlfile.Queries
 
-// Build is what one release brings to a database.
+// Build is what one release brings to a database: the SQL of the fence and of the journal's functions, as one thing with one version.
+//
+// The newest version stays, in whatever order migrations run: an older build finds a newer version, changes nothing, and checks that the
+// newer one still serves it. A worker checks at its start that the fence in the database is the one that a migration installed.
 type Build struct {
 	// Version counts the changes of the SQL.
 	Version int
@@ -53,21 +51,16 @@ type Build struct {
 	SQL []string
 }
 
-// This returns the schema of this build.
-func This() Build {
+// ThisBuild returns the schema of this build.
+func ThisBuild() Build {
 	return Build{
 		Version: strings.Count(versions, "\n"), Serves: serves,
-		SQL: slices.Concat(lease.Source(), journal.Source(), []string{rightsSQL}),
+		SQL: slices.Concat(lease.Source(), Source(), []string{rightsSQL}),
 	}
 }
 
-// Connection is a pool, a connection or a transaction.
-type Connection interface {
-	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
-}
-
 // Admits returns nil when this build may migrate the database and work with it, but for a migration that is missing. Errors:
-// lease.ErrOtherApplication when the database belongs to another service, ErrNew when its schema does not serve this build. It works
+// lease.ErrOtherApplication when the database belongs to another service, ErrSchemaNew when its schema does not serve this build. It works
 // before anything of ours exists.
 func (b Build) Admits(ctx context.Context, db Connection, application string) error {
 	_, err := b.installed(ctx, db, application)
@@ -91,58 +84,58 @@ func (b Build) Install(ctx context.Context, tx pgx.Tx, application string) error
 	if err != nil {
 		return err
 	}
-	if _, err := tx.Exec(ctx, queries.Get("note"), application, b.Version, b.Serves, fence); err != nil {
+	if _, err := tx.Exec(ctx, schemaQueries.Get("note"), application, b.Version, b.Serves, fence); err != nil {
 		return fmt.Errorf("note version of coordination schema: %w", err)
 	}
 	return nil
 }
 
-// Verify returns nil when a worker of this build can rely on the database. Errors: those of Admits, ErrOld and ErrChanged.
+// Verify returns nil when a worker of this build can rely on the database. Errors: those of Admits, ErrSchemaOld and ErrFenceChanged.
 func (b Build) Verify(ctx context.Context, db Connection, application string) error {
 	found, err := b.installed(ctx, db, application)
 	if err != nil {
 		return err
 	}
 	if found.version < b.Version {
-		return fmt.Errorf("%w: it has version %d, this release needs %d", ErrOld, found.version, b.Version)
+		return fmt.Errorf("%w: it has version %d, this release needs %d", ErrSchemaOld, found.version, b.Version)
 	}
 	fence, err := fingerprint(ctx, db)
 	if err == nil && fence != found.fence {
-		err = fmt.Errorf("%w: they are not those of version %d", ErrChanged, found.version)
+		err = fmt.Errorf("%w: they are not those of version %d", ErrFenceChanged, found.version)
 	}
 	return err
 }
 
-// state is what a database says about its schema.
-type state struct {
+// schemaState is what a database says about its schema.
+type schemaState struct {
 	application     string
 	version, serves int
 	fence           string // the fingerprint of its functions as they were installed
 }
 
 // installed returns the zero state for a database without the schema, and the errors of Admits.
-func (b Build) installed(ctx context.Context, db Connection, application string) (s state, err error) {
+func (b Build) installed(ctx context.Context, db Connection, application string) (s schemaState, err error) {
 	var exists bool
-	err = db.QueryRow(ctx, queries.Get("exists")).Scan(&exists)
+	err = db.QueryRow(ctx, schemaQueries.Get("exists")).Scan(&exists)
 	if err == nil && exists {
-		err = db.QueryRow(ctx, queries.Get("installed")).Scan(&s.application, &s.version, &s.serves, &s.fence)
+		err = db.QueryRow(ctx, schemaQueries.Get("installed")).Scan(&s.application, &s.version, &s.serves, &s.fence)
 	}
 	switch {
 	case errors.Is(err, pgx.ErrNoRows), err == nil && !exists:
-		return state{}, nil
+		return schemaState{}, nil
 	case err != nil:
-		return state{}, fmt.Errorf("read coordination schema: %w", err)
+		return schemaState{}, fmt.Errorf("read coordination schema: %w", err)
 	case s.application != application:
-		return state{}, fmt.Errorf("%w: %s, this is %s", lease.ErrOtherApplication, s.application, application)
+		return schemaState{}, fmt.Errorf("%w: %s, this is %s", lease.ErrOtherApplication, s.application, application)
 	case b.Version < s.serves:
-		return state{}, fmt.Errorf("%w: it has version %d, which serves releases from %d on, this one has %d", ErrNew, s.version, s.serves, b.Version)
+		return schemaState{}, fmt.Errorf("%w: it has version %d, which serves releases from %d on, this one has %d", ErrSchemaNew, s.version, s.serves, b.Version)
 	}
 	return s, nil
 }
 
 // fingerprint returns that of the fence's functions as they are.
 func fingerprint(ctx context.Context, db Connection) (fence string, err error) {
-	if err := db.QueryRow(ctx, queries.Get("fence")).Scan(&fence); err != nil {
+	if err := db.QueryRow(ctx, schemaQueries.Get("fence")).Scan(&fence); err != nil {
 		return "", fmt.Errorf("read functions of the fence: %w", err)
 	}
 	return fence, nil
@@ -150,7 +143,7 @@ func fingerprint(ctx context.Context, db Connection) (fence string, err error) {
 
 // ListWorker adds login to the worker logins. From then on its sessions need an executor's identity to write.
 func ListWorker(ctx context.Context, tx pgx.Tx, login string) error {
-	if _, err := tx.Exec(ctx, queries.Get("list_worker"), login); err != nil {
+	if _, err := tx.Exec(ctx, schemaQueries.Get("list_worker"), login); err != nil {
 		return fmt.Errorf("list worker login: %w", err)
 	}
 	return nil

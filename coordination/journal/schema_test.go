@@ -1,4 +1,4 @@
-package schema_test
+package journal_test
 
 import (
 	"crypto/sha256"
@@ -11,15 +11,11 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
-	"go.uber.org/goleak"
 
+	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
-	"github.com/kesita/platform/coordination/schema"
 	"github.com/kesita/platform/test/harness/fixture"
-	"github.com/kesita/platform/test/harness/postgres"
 )
-
-func TestMain(m *testing.M) { os.Exit(postgres.Main(m, func() error { return goleak.Find() })) }
 
 //go:generate env UPDATE_PAGES=1 go test -run TestEachChangeOfTheSQLIsAVersion .
 
@@ -27,7 +23,7 @@ func TestMain(m *testing.M) { os.Exit(postgres.Main(m, func() error { return gol
 func TestEachChangeOfTheSQLIsAVersion(t *testing.T) {
 	t.Parallel()
 	const file = "versions.txt"
-	sum := sha256.Sum256([]byte(strings.Join(schema.This().SQL, "")))
+	sum := sha256.Sum256([]byte(strings.Join(journal.ThisBuild().SQL, "")))
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	lines := strings.Fields(string(text))
@@ -36,12 +32,12 @@ func TestEachChangeOfTheSQLIsAVersion(t *testing.T) {
 		require.NoError(t, os.WriteFile(file, append(text, want+"\n"...), 0o600))
 		return
 	}
-	require.Equal(t, want, lines[len(lines)-1], "the SQL was changed: go generate ./coordination/schema")
+	require.Equal(t, want, lines[len(lines)-1], "the SQL was changed: go generate ./coordination/journal")
 }
 
 // successor is a build with another fence, which tells itself in its refusals.
-func successor(serves int) schema.Build {
-	b := schema.This()
+func successor(serves int) journal.Build {
+	b := journal.ThisBuild()
 	b.Version++
 	b.Serves = serves
 	b.SQL = slices.Clone(b.SQL)
@@ -51,7 +47,7 @@ func successor(serves int) schema.Build {
 	return b
 }
 
-func install(t *testing.T, d *fixture.Database, b schema.Build) error {
+func install(t *testing.T, d *fixture.Database, b journal.Build) error {
 	t.Helper()
 	return pgx.BeginFunc(t.Context(), d.Connect(t, d.OwnerURL), func(tx pgx.Tx) error { return b.Install(t.Context(), tx, fixture.Application) })
 }
@@ -59,8 +55,8 @@ func install(t *testing.T, d *fixture.Database, b schema.Build) error {
 // An older release may migrate after a newer one did, as in a rollback.
 func TestTheNewestFenceStaysInWhateverOrderMigrationsRun(t *testing.T) {
 	t.Parallel()
-	older, newer := schema.This(), successor(1)
-	for name, order := range map[string][]schema.Build{
+	older, newer := journal.ThisBuild(), successor(1)
+	for name, order := range map[string][]journal.Build{
 		"AnOldReplicaIsCreatedAgain": {older, newer, older},
 		"ARollback":                  {newer, older, older},
 		"ARollbackAndTheNextDeploy":  {older, newer, older, newer},
@@ -74,7 +70,7 @@ func TestTheNewestFenceStaysInWhateverOrderMigrationsRun(t *testing.T) {
 			d.Migrate(t) // the whole of an older one
 			_, err := d.Connect(t, d.WorkerURL).Exec(t.Context(), `insert into shop.orders (id) values ('stale')`)
 			require.ErrorContains(t, err, "refused by the newer fence")
-			for _, b := range []schema.Build{older, newer} {
+			for _, b := range []journal.Build{older, newer} {
 				require.NoError(t, b.Verify(t.Context(), d.As(t, uuid.New()), fixture.Application))
 			}
 		})
@@ -93,13 +89,13 @@ func TestAMigrationThatAsksNothingIsRefused(t *testing.T) {
 		return err
 	})
 	require.ErrorContains(t, err, "deploy a newer release")
-	require.NoError(t, schema.This().Verify(t.Context(), d.As(t, uuid.New()), fixture.Application))
+	require.NoError(t, journal.ThisBuild().Verify(t.Context(), d.As(t, uuid.New()), fixture.Application))
 }
 
 // A worker that cannot rely on the fence says why, before it takes a lease.
 func TestAWorkerSaysWhatIsWrongWithTheSchema(t *testing.T) {
 	t.Parallel()
-	this := schema.This()
+	this := journal.ThisBuild()
 	for name, c := range map[string]struct {
 		spoil func(t *testing.T, d *fixture.Database)
 		want  error
@@ -107,18 +103,18 @@ func TestAWorkerSaysWhatIsWrongWithTheSchema(t *testing.T) {
 		"Older": {func(t *testing.T, d *fixture.Database) {
 			t.Helper()
 			d.Exec(t, d.OwnerURL, `update workflow_coordination.application set schema_version = schema_version - 1`)
-		}, schema.ErrOld},
+		}, journal.ErrSchemaOld},
 		"NewerThatDoesNotServeIt": {func(t *testing.T, d *fixture.Database) {
 			t.Helper()
 			require.NoError(t, install(t, d, successor(this.Version+1)))
-			require.ErrorIs(t, install(t, d, this), schema.ErrNew)
-		}, schema.ErrNew},
+			require.ErrorIs(t, install(t, d, this), journal.ErrSchemaNew)
+		}, journal.ErrSchemaNew},
 		"FenceOfAnotherBuild": {func(t *testing.T, d *fixture.Database) {
 			t.Helper()
 			for _, source := range successor(1).SQL { // by hand, without its version
 				d.Exec(t, d.OwnerURL, source)
 			}
-		}, schema.ErrChanged},
+		}, journal.ErrFenceChanged},
 		"OfAnotherApplication": {func(t *testing.T, d *fixture.Database) {
 			t.Helper()
 			d.Exec(t, d.OwnerURL, `update workflow_coordination.application set application_name = 'kesita-other'`)

@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/coordination/journal"
-	"github.com/kesita/platform/coordination/journal/journaltest"
 	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/test/harness/fixture"
+	"github.com/kesita/platform/test/harness/journaltest"
 )
 
 // What joint deaths do to the innocent, and what becomes of claims that nobody runs.

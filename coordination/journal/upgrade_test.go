@@ -1,4 +1,4 @@
-package schema_test
+package journal_test
 
 import (
 	_ "embed"
@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/kesita/platform/coordination/schema"
+	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/test/harness/fixture"
 )
 
@@ -40,7 +40,7 @@ func TestASchemaOfAnEarlierVersionGetsWhatItLacksAndKeepsItsWork(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEqual(t, current, shape())
 	for range 2 {
-		require.NoError(t, install(t, d, schema.This()))
+		require.NoError(t, install(t, d, journal.ThisBuild()))
 		require.Equal(t, current, shape())
 	}
 	var work []string

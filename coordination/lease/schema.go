@@ -18,5 +18,5 @@ var leaseSQL string
 //go:embed sql/queries.sql
 var queries sqlfile.Queries
 
-// Source returns the tables of the coordination schema and the functions of leases and fence, in order. Package schema installs them.
+// Source returns the tables of the coordination schema and the functions of leases and fence, in order. journal.Build installs them.
 func Source() []string { return []string{tablesSQL, fenceSQL, leaseSQL} }

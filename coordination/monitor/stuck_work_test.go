@@ -15,11 +15,11 @@ import (
 
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/journal"
-	"github.com/kesita/platform/coordination/journal/journaltest"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/monitor"
 	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/test/harness/fixture"
+	"github.com/kesita/platform/test/harness/journaltest"
 )
 
 // found is what one look finds, by query.

@@ -65,7 +65,7 @@ type Request struct {
 	Deadline time.Time
 }
 
-// DB is a transaction, a connection or a pool of pgx that leads to the service's database. Package placement chooses among several.
+// DB is a transaction, a connection or a pool of pgx that leads to the service's database. Databases chooses among several.
 type DB = journal.Connection
 
 // Submit enqueues the request. The same ID is enqueued once, with the input and the options of the first request.

@@ -1,6 +1,4 @@
-// Package placement says which of a service's databases has the work of a key, such as a tenant. A key stays where it was created, and a
-// new one belongs to the last database. So a longer list moves nothing, and there is no directory that could fail.
-package placement
+package workflow
 
 import (
 	"context"
@@ -9,21 +7,24 @@ import (
 	"sync"
 )
 
-// List is the databases of one service. D is what leads to one, usually a *pgxpool.Pool. Goroutines may share a list.
-type List[D any] struct {
+// Databases says which of a service's databases has the work of a key, such as a tenant. A key stays where it was created, and a
+// new one belongs to the last database. So a longer list moves nothing, and there is no directory that could fail.
+//
+// D is what leads to a database, usually a *pgxpool.Pool. Goroutines may share a list.
+type Databases[D any] struct {
 	databases []D
 	found     sync.Map // key -> index
 }
 
-// New returns the list of these databases, and asks none of them. Keep it: it remembers each key that it has found.
-func New[D any](databases ...D) *List[D] { return &List[D]{databases: databases} }
+// NewDatabases returns the list of these databases, and asks none of them. Keep it: it remembers each key that it has found.
+func NewDatabases[D any](databases ...D) *Databases[D] { return &Databases[D]{databases: databases} }
 
 // Of returns the database of a key. has looks for the key in one database, for example in the service's table of tenants. All are
 // asked at once, and the first that has it ends the search: one that is away delays no key of another. A list of one asks nothing.
 //
 // A key that none has gets the last database: create it there. If one could not be asked, the key may be there, and its error is
 // returned instead. Give ctx a deadline.
-func (l *List[D]) Of(ctx context.Context, key string, has func(context.Context, D) (bool, error)) (database D, err error) {
+func (l *Databases[D]) Of(ctx context.Context, key string, has func(context.Context, D) (bool, error)) (database D, err error) {
 	switch i, known := l.found.Load(key); {
 	case known:
 		return l.databases[i.(int)], nil

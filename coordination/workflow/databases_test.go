@@ -1,4 +1,4 @@
-package placement_test
+package workflow_test
 
 import (
 	"context"
@@ -8,10 +8,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/kesita/platform/coordination/placement"
+	"github.com/kesita/platform/coordination/workflow"
 )
 
-func in(home string) func(context.Context, string) (bool, error) {
+func keptIn(home string) func(context.Context, string) (bool, error) {
 	return func(ctx context.Context, database string) (bool, error) {
 		if database == "silent" {
 			<-ctx.Done()
@@ -21,33 +21,33 @@ func in(home string) func(context.Context, string) (bool, error) {
 	}
 }
 
-func away(context.Context, string) (bool, error) { return false, io.EOF }
+func unreachable(context.Context, string) (bool, error) { return false, io.EOF }
 
 func TestASilentDatabaseDelaysNoKeyOfAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // it also fails when a question is never ended
-		found, err := placement.New("silent", "b", "c").Of(context.WithoutCancel(t.Context()), "harbour", in("b"))
+		found, err := workflow.NewDatabases("silent", "b", "c").Of(context.WithoutCancel(t.Context()), "harbour", keptIn("b"))
 		require.NoError(t, err)
 		require.Equal(t, "b", found)
 	})
 }
 
 func TestOnlyAKeyThatWasFoundIsRemembered(t *testing.T) {
-	list := placement.New("a", "b")
+	list := workflow.NewDatabases("a", "b")
 	of := func(has func(context.Context, string) (bool, error)) string {
 		found, err := list.Of(t.Context(), "harbour", has)
 		require.NoError(t, err)
 		return found
 	}
-	require.Equal(t, "b", of(in("none")))
-	require.Equal(t, "a", of(in("a")))
-	require.Equal(t, "a", of(away))
-	_, err := list.Of(t.Context(), "quay", away)
+	require.Equal(t, "b", of(keptIn("none")))
+	require.Equal(t, "a", of(keptIn("a")))
+	require.Equal(t, "a", of(unreachable))
+	_, err := list.Of(t.Context(), "quay", unreachable)
 	require.ErrorIs(t, err, io.EOF)
 }
 
 func TestAListOfOneAsksNothingAndAnEmptyOneIsAnError(t *testing.T) {
-	_, err := placement.New("a").Of(t.Context(), "harbour", away)
+	_, err := workflow.NewDatabases("a").Of(t.Context(), "harbour", unreachable)
 	require.NoError(t, err)
-	_, err = placement.New[string]().Of(t.Context(), "harbour", in("a"))
+	_, err = workflow.NewDatabases[string]().Of(t.Context(), "harbour", keptIn("a"))
 	require.Error(t, err)
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/pgerr"
-	"github.com/kesita/platform/coordination/schema"
 	"github.com/kesita/platform/coordination/timing"
 )
 
@@ -85,7 +84,7 @@ func Run(ctx context.Context, config Config) (Result, error) {
 	defer unlock()
 	stop := evict(ctx, connection, config)
 	defer stop()
-	if err := schema.This().Admits(ctx, conn, config.Service.Application); err != nil {
+	if err := journal.ThisBuild().Admits(ctx, conn, config.Service.Application); err != nil {
 		return Result{}, err
 	}
 	if err := yielding(ctx, func() error { return journal.Create(ctx, config.OwnerURL, config.Service.Application) }); err != nil {
@@ -119,10 +118,10 @@ func yielding(ctx context.Context, part func() error) error {
 }
 
 func applyShared(ctx context.Context, tx pgx.Tx, config Config) error {
-	if err := schema.This().Install(ctx, tx, config.Service.Application); err != nil {
+	if err := journal.ThisBuild().Install(ctx, tx, config.Service.Application); err != nil {
 		return err
 	}
-	return schema.ListWorker(ctx, tx, config.Logins.Worker)
+	return journal.ListWorker(ctx, tx, config.Logins.Worker)
 }
 
 func applyService(ctx context.Context, connection *pgx.ConnConfig, service Service) (result Result, err error) {

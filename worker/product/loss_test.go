@@ -51,7 +51,7 @@ func TestThroughTheLossOfAWorker(t *testing.T) {
 				meanwhile[i], afterwards[i] = one.begin(t, s)
 			}
 			require.NoError(t, lost.command.Process.Signal(signal))
-			// test/suite waits for a whole lease; here it is cut short.
+			// test/failure/suite waits for a whole lease; here it is cut short.
 			s.exec(t, `update workflow_coordination.executor set expires_at = clock_timestamp()`)
 			for _, happen := range meanwhile {
 				happen()

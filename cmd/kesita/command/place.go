@@ -12,7 +12,7 @@ import (
 
 	"github.com/kesita/platform/cmd/kesita/console"
 	"github.com/kesita/platform/coordination"
-	"github.com/kesita/platform/coordination/placement"
+	"github.com/kesita/platform/coordination/workflow"
 	"github.com/kesita/platform/worker/app"
 )
 
@@ -103,7 +103,7 @@ func (s *session) openHome(ctx context.Context, places []place, connect connecto
 	}
 	last := chosen[len(chosen)-1]
 	places = append(slices.DeleteFunc(places, func(p place) bool { return p == last }), last)
-	home, err := placement.New(places...).Of(ctx, tenant, func(ctx context.Context, p place) (bool, error) {
+	home, err := workflow.NewDatabases(places...).Of(ctx, tenant, func(ctx context.Context, p place) (bool, error) {
 		pool, err := connect(ctx, p.url)
 		if err != nil {
 			return false, p.fault(err)

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/cmd/kesita/console"
-	"github.com/kesita/platform/coordination/journal/journaltest"
 	"github.com/kesita/platform/test/harness/fixture"
+	"github.com/kesita/platform/test/harness/journaltest"
 	"github.com/kesita/platform/test/harness/viewer"
 )
 

@@ -19,7 +19,6 @@ import (
 
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/journal"
-	"github.com/kesita/platform/coordination/journal/journaltest"
 	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/coordination/workflow"
 )
@@ -43,7 +42,7 @@ type Kit struct {
 type store interface {
 	journal.Store
 	// Claim cancels what is past its deadline and returns a workflow that can run; or else when the next one can, zero for never.
-	Claim(ctx context.Context, now time.Time) (*journaltest.Work, time.Time, error)
+	Claim(ctx context.Context, now time.Time) (*journal.Work, time.Time, error)
 	Finish(ctx context.Context, id string, outcome journal.Record) error
 	Result(ctx context.Context, id string) (*journal.Answer, error)
 	Events(ctx context.Context, id string) (map[string]json.RawMessage, error)
@@ -62,7 +61,7 @@ func OnDatabase(url string) Option {
 		pool, err := pgxpool.New(k.t.Context(), url)
 		k.must(err)
 		k.t.Cleanup(pool.Close)
-		k.store, err = journaltest.OpenStore(k.t.Context(), pool)
+		k.store, err = journal.OpenManual(k.t.Context(), pool)
 		k.must(err)
 	}
 }
@@ -171,7 +170,7 @@ func (k *Kit) work() time.Time {
 	}
 }
 
-func (k *Kit) run(w *journaltest.Work, try func(string, func() (any, error)) (any, error)) (outcome *journal.Record, steps int) {
+func (k *Kit) run(w *journal.Work, try func(string, func() (any, error)) (any, error)) (outcome *journal.Record, steps int) {
 	k.t.Helper()
 	ctx, abort := context.WithCancelCause(k.t.Context())
 	defer abort(nil)
@@ -186,7 +185,7 @@ func (k *Kit) run(w *journaltest.Work, try func(string, func() (any, error)) (an
 }
 
 // replay checks that a workflow that has ended would end so again. Many times, because a small map mostly has the same order.
-func (k *Kit) replay(w *journaltest.Work, outcome *journal.Record, steps int) {
+func (k *Kit) replay(w *journal.Work, outcome *journal.Record, steps int) {
 	k.t.Helper()
 	const replays = 64
 	tell := func(r *journal.Record, steps int) string {

@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/kesita/platform/coordination/journal"
-	"github.com/kesita/platform/coordination/journal/journaltest"
 )
 
 // memory is a store, and its transaction. This package's tests run on it and on a database, so that both keep the same rules.
@@ -24,7 +23,7 @@ type memory struct {
 
 // row is one workflow.
 type row struct {
-	journaltest.Work
+	journal.Work
 	parent   string
 	priority int
 	deadline time.Time
@@ -126,7 +125,7 @@ func (m *memory) Start(_ context.Context, request journal.Request, now time.Time
 		return nil
 	}
 	r := &row{
-		Work:   journaltest.Work{ID: request.ID, Name: request.Workflow, Input: input},
+		Work:   journal.Work{ID: request.ID, Name: request.Workflow, Input: input},
 		parent: parent, priority: request.Priority, deadline: request.Deadline, waits: &journal.Wait{Until: now.Add(request.Delay)},
 		past: journal.Past{Steps: map[int]journal.Record{}}, messages: map[string][]json.RawMessage{}, events: map[string]json.RawMessage{},
 	}
@@ -183,7 +182,7 @@ func (m *memory) Pass(_ context.Context, schedule string, now time.Time) (time.T
 	return earlier(m.schedules[schedule], now), nil
 }
 
-func (m *memory) Claim(_ context.Context, now time.Time) (_ *journaltest.Work, next time.Time, _ error) {
+func (m *memory) Claim(_ context.Context, now time.Time) (_ *journal.Work, next time.Time, _ error) {
 	passed := func(t time.Time) bool { return !t.IsZero() && !t.After(now) }
 	for _, r := range m.rows {
 		if passed(r.deadline) {

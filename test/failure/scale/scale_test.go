@@ -20,7 +20,7 @@ import (
 	"github.com/kesita/platform/cmd/kesita/command"
 	"github.com/kesita/platform/cmd/provider/server"
 	"github.com/kesita/platform/coordination"
-	"github.com/kesita/platform/coordination/placement"
+	"github.com/kesita/platform/coordination/workflow"
 	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/postgres"
 	"github.com/kesita/platform/worker/product/client"
@@ -105,7 +105,7 @@ func (s *site) work(on *postgres.Server) *harness.Worker {
 // begin submits as an application that has just started, and returns when the task is half done: it has asked its user.
 func (s *site) begin(tenant string) uuid.UUID {
 	user := client.New(tenant, s.keys[tenant])
-	pool, err := placement.New(s.pools...).Of(s.t.Context(), tenant, user.KnownTo)
+	pool, err := workflow.NewDatabases(s.pools...).Of(s.t.Context(), tenant, user.KnownTo)
 	require.NoError(s.t, err)
 	started, err := user.Submit(s.t.Context(), pool, client.Request{Title: "Notice", Body: "Ships wait at berth [ask: Which berth?]."})
 	require.NoError(s.t, err)

@@ -21,7 +21,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
-	"github.com/kesita/platform/coordination/schema"
+	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/postgres"
 )
@@ -56,10 +56,10 @@ func guarded(t *testing.T) *postgres.Server {
 			create table dbos.workflow_status (status text, class_name text, parent_workflow_id text)`); err != nil {
 			return err
 		}
-		if err := schema.This().Install(t.Context(), tx, "sdk-tests"); err != nil {
+		if err := journal.ThisBuild().Install(t.Context(), tx, "sdk-tests"); err != nil {
 			return err
 		}
-		if err := schema.ListWorker(t.Context(), tx, "some_worker"); err != nil {
+		if err := journal.ListWorker(t.Context(), tx, "some_worker"); err != nil {
 			return err
 		}
 		_, err := tx.Exec(t.Context(), "drop schema dbos cascade;\n"+templateSQL)

@@ -17,8 +17,8 @@ func TestAFailureAndASkippedTestEndWithTheCommandsThatRepeatThem(t *testing.T) {
 	require.Contains(t, out.String(), "a reason")
 	require.Contains(t, out.String(), "probe_stalled")
 	require.NotContains(t, out.String(), "INFO")
-	const repeat = `To repeat it:  go test -count=1 -race=false -run '^TestFails$/^Inside$' ./test/run/testdata/mixed
-To repeat it:  go test -count=1 -race=false -run '^TestIsSkipped$' ./test/run/testdata/mixed
+	const repeat = `To repeat it:  go test -count=1 -race=false -run '^TestFails$/^Inside$' ./test/harness/run/testdata/mixed
+To repeat it:  go test -count=1 -race=false -run '^TestIsSkipped$' ./test/harness/run/testdata/mixed
 `
 	require.True(t, strings.HasSuffix(out.String(), repeat), out.String())
 	noted, err := os.ReadFile(failures)

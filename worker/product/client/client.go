@@ -38,7 +38,7 @@ func New(tenant, key string) Client { return Client{tenant, key} }
 // String implements fmt.Stringer, and keeps the key out of logs.
 func (c Client) String() string { return "client of " + c.tenant }
 
-// KnownTo says whether a database has this user. With several databases it is the question for placement.List.Of; see docs/scale.md.
+// KnownTo says whether a database has this user. With several databases it is the question for workflow.Databases.Of; see docs/scale.md.
 func (c Client) KnownTo(ctx context.Context, pool *pgxpool.Pool) (bool, error) {
 	_, err := c.Status(ctx, pool, uuid.Nil) // only a user is told that there is no such task
 	if known := errors.Is(err, ErrTaskUnknown); known || errors.Is(err, ErrNotAllowed) {

@@ -1,0 +1,26 @@
+-- The SDK's part, for a test that does it by a clock of its own.
+
+-- name: unused
+select a.application_name from workflow_coordination.application a where not exists (select from dbos.workflow_status)
+
+-- name: overdue
+select workflow_coordination.cancel_workflows(array(select workflow_uuid from dbos.workflow_status where workflow_deadline_epoch_ms <= $1))
+
+-- name: claim
+-- What is pending has crashed.
+update dbos.workflow_status w set status = 'PENDING', executor_id = $2, recovery_attempts = recovery_attempts + 1
+ where workflow_uuid = (select workflow_uuid from dbos.workflow_status
+                         where status in ('ENQUEUED', 'PENDING') or status = 'DELAYED' and delay_until_epoch_ms <= $1
+                         order by priority, workflow_uuid collate "C" limit 1)
+returning workflow_uuid, name, (select decode(i.inputs, 'base64') from dbos.workflow_input i where i.workflow_uuid = w.workflow_uuid)
+
+-- name: next
+select to_timestamp(min(delay_until_epoch_ms) / 1000.0) from dbos.workflow_status where status = 'DELAYED'
+
+-- name: finish
+with ended as (
+    update dbos.workflow_status set status = case when $3 = '' then 'SUCCESS' else 'ERROR' end
+     where workflow_uuid = $1 and status = 'PENDING' returning workflow_uuid
+), added as (
+    insert into dbos.workflow_output (workflow_uuid, output, error) select workflow_uuid, $2, nullif($3, '') from ended returning 1
+) select count(*) from added
