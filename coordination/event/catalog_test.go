@@ -18,13 +18,10 @@ import (
 
 const page = "../../docs/signals.md"
 
-const intro = `# Signals
-
-Every line that a worker writes is one JSON object with the fields ` + "`operation`" + ` and ` + "`reason`" + ` (and ` + "`executor_id`" + `,
-` + "`workflow_id`" + ` where there is one). The pairs below are all there are; alerts and runbooks rely on them.
-[signals.json](signals.json) is the same list for programs.
-
-`
+const intro = "# Signals\n\n" +
+	"Each line of a worker's log is a JSON object with an `operation` and a `reason`, and where they apply an `executor_id` and a `workflow_id`.\n" +
+	"This table has all pairs; [signals.json](signals.json) is the same list for programs.\n\n" +
+	"A WARN of `dbos_readiness` says why the worker became unready. After an ERROR of `executor_startup` or `executor_watchdog` the process ends.\n\n"
 
 // The documents are the code's own list.
 //
