@@ -15,27 +15,27 @@ import (
 // Settings are the configuration of one worker process. Tags: env is the variable, envDefault its default, min and
 // max its bounds, accepts what to write, services who uses it, about what it is for.
 type Settings struct {
-	DatabaseURL         Secret        `env:"DATABASE_URL" accepts:"postgres://LOGIN:PASSWORD@HOST:5432/DATABASE?sslmode=verify-full" services:"all" about:"the service's own database, with its worker login"`
-	DatabaseIdentity    string        `env:"DATABASE_IDENTITY" accepts:"the client ID of a managed identity, a UUID" services:"all" about:"signs in to DATABASE_URL with a token of this managed identity (Entra ID) in place of a password; a token that is about to expire is replaced by a new one"`
-	ControlDatabaseURL  Secret        `env:"CONTROL_DATABASE_URL" accepts:"postgres://LOGIN:PASSWORD@HOST:5432/DATABASE?sslmode=verify-full" services:"product" about:"the control ledger, read for admission checks only; without it every tenant is admitted"`
-	HTTPAddress         string        `env:"HTTP_ADDRESS" envDefault:":8080" accepts:"host:port or :port" services:"all" about:"where /health/live, /health/startup, /health/ready and /metrics listen; port 0 takes a free one"`
-	QueueConcurrency    int           `env:"QUEUE_CONCURRENCY" envDefault:"4" min:"1" max:"1000" services:"all" about:"workflows of one queue that run at a time, on all workers together and on each"`
-	BusinessConnections int32         `env:"BUSINESS_CONNECTIONS" envDefault:"10" min:"2" max:"500" services:"all" about:"connections to the business tables, for each worker"`
-	JournalConnections  int32         `env:"JOURNAL_CONNECTIONS" envDefault:"20" min:"5" max:"500" services:"all" about:"connections to the workflow journal, for each worker; at least 4 more than the service has queues"`
-	Retention           time.Duration `env:"RETENTION" envDefault:"2160h" min:"1h" max:"87600h" services:"all" about:"how long a finished task or job is kept (90 days); documents stay"`
-	AnswerTimeout       time.Duration `env:"ANSWER_TIMEOUT" envDefault:"168h" min:"1s" max:"8760h" services:"product" about:"how long a user has to answer a question of the provider (7 days); then the task fails"`
-	ProviderURL         Secret        `env:"PROVIDER_URL" accepts:"http://HOST:PORT or https://HOST" services:"product" about:"the summary provider; required by product"`
-	ProviderTimeout     time.Duration `env:"PROVIDER_TIMEOUT" envDefault:"30s" min:"100ms" max:"30m" services:"product" about:"the longest wait for one answer of the provider; less than a step's budget (30 min times TIMING)"`
-	ProviderConcurrency int           `env:"PROVIDER_CONCURRENCY" envDefault:"4" min:"1" max:"1000" services:"product" about:"requests to the summary provider that one worker has open at a time, whatever QUEUE_CONCURRENCY is; the others wait, within their step's budget"`
-	BlobURL             Secret        `env:"BLOB_URL" accepts:"an absolute path, a file:// URL or a bucket URL" services:"corpus" about:"the folder or bucket that sources are confined to, and where relative ones are looked up; without it no file and no bucket is read"`
-	WebHosts            hosts.List    `env:"WEB_HOSTS" accepts:"hosts and networks with commas between them, such as docs.example.org,wiki.internal:8080,10.1.0.0/16" services:"corpus" about:"the hosts that web sources may come from, and the private networks that their names may lead to; without it no web source is read"`
-	MaxDocumentBytes    int64         `env:"MAX_DOCUMENT_BYTES" envDefault:"67108864" min:"1024" max:"1073741824" services:"corpus" about:"the largest document that is indexed; a larger one is refused by name, the rest of its source goes on"`
-	DocumentMemory      int64         `env:"DOCUMENT_MEMORY" envDefault:"536870912" min:"134217728" max:"68719476736" services:"corpus" about:"bytes of memory of the process that reads a worker's documents, one at a time; a document that needs more is refused; at most half of the container's"`
-	DocumentTimeout     time.Duration `env:"DOCUMENT_TIMEOUT" envDefault:"2m" min:"1s" max:"30m" services:"corpus" about:"the longest reading of one document; one that takes longer is refused"`
-	HTTPTimeout         time.Duration `env:"HTTP_TIMEOUT" envDefault:"60s" min:"100ms" max:"30m" services:"all" about:"the longest outbound request, answer included; less than a step's budget"`
-	Timing              timing.Timing `env:"TIMING" envDefault:"production" accepts:"production, demo, or a factor from 0.05 to 20 such as 0.5" services:"all" about:"every duration of the coordination runtime: production has the 75 s lease, demo is a tenth of it"`
-	EarlyTakeover       bool          `env:"EARLY_TAKEOVER" envDefault:"true" accepts:"true or false" services:"all" about:"peers take this worker over when it has had no database session for a second; with false they wait for its lease"`
-	LogLevel            slog.Level    `env:"LOG_LEVEL" envDefault:"info" accepts:"debug, info, warn or error" services:"all" about:"the least severe log line that is written"`
+	DatabaseURL         Secret        `env:"DATABASE_URL" accepts:"postgres://LOGIN:PASSWORD@HOST:5432/DATABASE?sslmode=verify-full" services:"all" about:"the service's database, with the worker's login"`
+	DatabaseIdentity    string        `env:"DATABASE_IDENTITY" accepts:"the client ID of a managed identity, a UUID" services:"all" about:"signs in with this identity's token instead of a password"`
+	ControlDatabaseURL  Secret        `env:"CONTROL_DATABASE_URL" accepts:"postgres://LOGIN:PASSWORD@HOST:5432/DATABASE?sslmode=verify-full" services:"product" about:"the control ledger, which admits tenants; without it all are admitted"`
+	HTTPAddress         string        `env:"HTTP_ADDRESS" envDefault:":8080" accepts:"host:port or :port" services:"all" about:"serves health and metrics"`
+	QueueConcurrency    int           `env:"QUEUE_CONCURRENCY" envDefault:"4" min:"1" max:"1000" services:"all" about:"running workflows of one queue, on all workers together"`
+	BusinessConnections int32         `env:"BUSINESS_CONNECTIONS" envDefault:"10" min:"2" max:"500" services:"all" about:"a worker's connections to the service's tables"`
+	JournalConnections  int32         `env:"JOURNAL_CONNECTIONS" envDefault:"20" min:"5" max:"500" services:"all" about:"a worker's connections to the journal; at least 4 more than it has queues"`
+	Retention           time.Duration `env:"RETENTION" envDefault:"2160h" min:"1h" max:"87600h" services:"all" about:"how long finished tasks and jobs are kept"`
+	AnswerTimeout       time.Duration `env:"ANSWER_TIMEOUT" envDefault:"168h" min:"1s" max:"8760h" services:"product" about:"how long a task waits for a user's answer"`
+	ProviderURL         Secret        `env:"PROVIDER_URL" accepts:"http://HOST:PORT or https://HOST" services:"product" about:"the summary provider; required"`
+	ProviderTimeout     time.Duration `env:"PROVIDER_TIMEOUT" envDefault:"30s" min:"100ms" max:"30m" services:"product" about:"the longest wait for the provider; less than a step's budget"`
+	ProviderConcurrency int           `env:"PROVIDER_CONCURRENCY" envDefault:"4" min:"1" max:"1000" services:"product" about:"a worker's open requests to the provider"`
+	BlobURL             Secret        `env:"BLOB_URL" accepts:"an absolute path, a file:// URL or a bucket URL" services:"corpus" about:"where files may be read"`
+	WebHosts            hosts.List    `env:"WEB_HOSTS" accepts:"hosts and networks with commas between them, such as docs.example.org,wiki.internal:8080,10.1.0.0/16" services:"corpus" about:"where web pages may be read"`
+	MaxDocumentBytes    int64         `env:"MAX_DOCUMENT_BYTES" envDefault:"67108864" min:"1024" max:"1073741824" services:"corpus" about:"the largest document"`
+	DocumentMemory      int64         `env:"DOCUMENT_MEMORY" envDefault:"536870912" min:"134217728" max:"68719476736" services:"corpus" about:"bytes for the parser; at most half of the container's memory"`
+	DocumentTimeout     time.Duration `env:"DOCUMENT_TIMEOUT" envDefault:"2m" min:"1s" max:"30m" services:"corpus" about:"the longest time to parse one document"`
+	HTTPTimeout         time.Duration `env:"HTTP_TIMEOUT" envDefault:"60s" min:"100ms" max:"30m" services:"all" about:"the longest outbound request; less than a step's budget"`
+	Timing              timing.Timing `env:"TIMING" envDefault:"production" accepts:"production, demo, or a factor from 0.05 to 20 such as 0.5" services:"all" about:"scales the lease and all related durations; demo is 0.1"`
+	EarlyTakeover       bool          `env:"EARLY_TAKEOVER" envDefault:"true" accepts:"true or false" services:"all" about:"whether peers may take this worker over before its lease expires"`
+	LogLevel            slog.Level    `env:"LOG_LEVEL" envDefault:"info" accepts:"debug, info, warn or error" services:"all" about:"the lowest level that is logged"`
 }
 
 // LoadSettings reads and checks the environment (entries are NAME=value). DATABASE_URL is required, and so are the variables

@@ -115,11 +115,11 @@ func (s Settings) Table() string {
 		if v.Name == "DATABASE_URL" {
 			standard = "required"
 		}
-		about := v.About
-		if v.isSecret() {
-			about += " (secret: never printed)"
+		accepts := v.accepts
+		if accepts == "" {
+			accepts = v.min + " to " + v.max
 		}
-		fmt.Fprintf(&out, "| `%s` | %s | %s | %s | %s |\n", v.Name, standard, v.Services, v.instead(), about)
+		fmt.Fprintf(&out, "| `%s` | %s | %s | %s | %s |\n", v.Name, standard, v.Services, accepts, v.About)
 	}
 	return out.String()
 }
