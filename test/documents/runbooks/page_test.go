@@ -145,10 +145,10 @@ func TestTheIndexListsEveryAlert(t *testing.T) {
 	alerts := operations.Alerts(t, root)
 	var rows []string
 	for alert, a := range alerts {
-		rows = append(rows, fmt.Sprintf("| %d | [%s](%s.md) | %s | every %d min over %d min |\n", a.Severity, alert, alert, a.Title, a.Evaluation, a.Window))
+		rows = append(rows, fmt.Sprintf("| %d | [%s](%s.md) | %s |\n", a.Severity, alert, alert, a.Title))
 	}
 	slices.Sort(rows)
-	table := "<!-- alerts: begin -->\n| severity | alert | what happened | looked at |\n| --- | --- | --- | --- |\n" + strings.Join(rows, "") + "<!-- alerts: end -->"
+	table := "<!-- alerts: begin -->\n| severity | alert | what happened |\n| --- | --- | --- |\n" + strings.Join(rows, "") + "<!-- alerts: end -->"
 	path := filepath.Join(folder, "README.md")
 	content, err := os.ReadFile(path)
 	require.NoError(t, err)
