@@ -6,7 +6,7 @@ import (
 	"github.com/kesita/platform/worker/document/refusal"
 )
 
-// Bounds of one document; docs/corpus.md names them too.
+// Bounds of one document, whatever the settings are.
 const (
 	// maxSections: four bytes make a heading, and each costs a passage and a row.
 	maxSections = 100_000
