@@ -139,6 +139,9 @@ func (e *examination) look(ctx context.Context, tx pgx.Tx, stuck time.Duration) 
 		return err
 	}
 	e.timing = peers.Timing()
+	if _, err := tx.Exec(ctx, queries.Get("before_checks")); err != nil {
+		return fmt.Errorf("examine database: %w", err)
+	}
 	if err := e.attempt(ctx, tx, GuardFunction, e.compareSchema); err != nil {
 		return err
 	}
@@ -177,13 +180,14 @@ func (e *examination) ask(ctx context.Context, tx pgx.Tx, catalog bool, stuck ti
 
 // attempt makes one check. One that fails because the database is not as this release expects is a finding.
 func (e *examination) attempt(ctx context.Context, tx pgx.Tx, id Check, check func(ctx context.Context, tx pgx.Tx) error) error {
-	err := pgx.BeginFunc(ctx, tx, func(tx pgx.Tx) error { return check(ctx, tx) })
+	err := check(ctx, tx)
 	switch pgerr.Of(err) {
 	case pgerr.None:
 		return nil
 	case pgerr.SchemaMissing, pgerr.Permission:
 		e.add(Finding{Check: id, Severity: Error, Object: e.place.application, Detail: "not made: " + pgerr.Text(err)})
-		return nil
+		_, err = tx.Exec(ctx, queries.Get("after_failed_check"))
+		return err
 	default:
 		return err
 	}

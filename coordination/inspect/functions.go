@@ -3,7 +3,7 @@ package inspect
 import (
 	"context"
 	"errors"
-	"regexp"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -25,18 +25,6 @@ func (e *examination) compareSchema(ctx context.Context, tx pgx.Tx) error {
 	case e.place.schemaVersion > this.Version, err != nil && !errors.Is(err, journal.ErrFenceChanged):
 		return err
 	}
-	if err := e.compareFunctions(ctx, tx, Error, lease.Source()); err != nil {
-		return err
-	}
-	return e.compareFunctions(ctx, tx, Warning, journal.Source())
-}
-
-// definition is a function in our SQL, with its body. All of them are quoted with $$.
-var definition = regexp.MustCompile(`(?s)create or replace function workflow_coordination\.(\w+)\(.*?\$\$(.*?)\$\$`)
-
-// compareFunctions compares the bodies of the functions with their source. It is what can be known without a worker's login: a guard
-// that was replaced by one that lets everything pass.
-func (e *examination) compareFunctions(ctx context.Context, tx pgx.Tx, severity Severity, sources []string) error {
 	rows, err := tx.Query(ctx, queries.Get("functions"))
 	if err != nil {
 		return err
@@ -46,14 +34,26 @@ func (e *examination) compareFunctions(ctx context.Context, tx pgx.Tx, severity 
 	if _, err = pgx.ForEachRow(rows, []any{&name, &body}, func() error { found[name] = body; return nil }); err != nil {
 		return err
 	}
+	e.compareFunctions(found, Error, lease.Source())
+	e.compareFunctions(found, Warning, journal.Source())
+	return nil
+}
+
+// compareFunctions compares the bodies of the functions with their source. It is what can be known without a worker's login: a guard
+// that was replaced by one that lets everything pass.
+func (e *examination) compareFunctions(found map[string]string, severity Severity, sources []string) {
 	for _, source := range sources {
-		for _, d := range definition.FindAllStringSubmatch(source, -1) {
-			f := Finding{Check: GuardFunction, Severity: severity, Object: "workflow_coordination." + d[1]}
-			body, exists := found[d[1]]
+		// No regular expression: over all our SQL it took a third of the console's reading.
+		for _, definition := range strings.Split(source, "create or replace function workflow_coordination.")[1:] {
+			name, rest, _ := strings.Cut(definition, "(")
+			_, rest, _ = strings.Cut(rest, "$$") // all bodies are quoted so
+			wanted, _, _ := strings.Cut(rest, "$$")
+			f := Finding{Check: GuardFunction, Severity: severity, Object: "workflow_coordination." + name}
+			body, exists := found[name]
 			switch {
 			case !exists:
 				f.Detail = "the function is missing"
-			case body != d[2]:
+			case body != wanted:
 				f.Detail = "its body is not the one of this release: it was changed by hand"
 			default:
 				continue
@@ -61,5 +61,4 @@ func (e *examination) compareFunctions(ctx context.Context, tx pgx.Tx, severity 
 			e.add(f)
 		}
 	}
-	return nil
 }

@@ -5,6 +5,13 @@
 select current_database()::text, pg_postmaster_start_time(), a.application_name, a.schema_version, clock_timestamp()
   from workflow_coordination.application a
 
+-- name: before_checks
+-- Checks only read, so one savepoint serves all of them, and stays after a rollback to it.
+savepoint checks
+
+-- name: after_failed_check
+rollback to savepoint checks
+
 -- name: faults
 -- Everything that would let a worker's write past the fence.
 select f.kind, f.object, f.detail from workflow_coordination.faults() f order by f.kind, f.object, f.detail
