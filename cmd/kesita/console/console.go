@@ -54,8 +54,8 @@ func Open(ctx context.Context, options Options) (*Console, error) {
 	for _, d := range options.Databases {
 		s := &source{service: Numbered(d.Service, d.Number), number: d.Number}
 		var err error
-		if s.readings, err = connect(ctx, d.URL); err == nil {
-			s.questions, err = connect(ctx, d.URL)
+		if s.readings, err = connect(ctx, d.URL, planOnce); err == nil {
+			s.questions, err = connect(ctx, d.URL, planAsNeeded)
 		}
 		if err != nil {
 			c.Close()

@@ -1,9 +1,6 @@
 package console_test
 
 import (
-	"net/http"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -11,7 +8,6 @@ import (
 
 	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/fixture"
-	"github.com/kesita/platform/test/harness/viewer"
 )
 
 // withHistory is a bad night after a month of finished workflows, of which one in a hundred was taken over; 1000 wait.
@@ -33,6 +29,8 @@ func withHistory(t testing.TB, finished int) scene {
 
 var measuredPages = []string{"/", "/workflow?id=waits-500", "/workflow?id=poison", "/workflows", "/workflows?state=waiting", "/workflows?name=none&older=240h"}
 
+const measuredHeadlines = `^(Nothing needs you now|It is .*|Workflows)$`
+
 func TestAllPagesTogetherReadLessThanTheHistory(t *testing.T) {
 	t.Parallel()
 	const finished = 40_000
@@ -40,7 +38,7 @@ func TestAllPagesTogetherReadLessThanTheHistory(t *testing.T) {
 	s.exec(`select pg_stat_force_next_flush()`)
 	s.Exec(t, s.AdminURL, `select pg_stat_reset()`)
 	for _, path := range measuredPages {
-		require.Regexp(t, `^(Nothing needs you now|It is .*|Workflows)$`, s.Get(t, path).Text("h1"))
+		require.Regexp(t, measuredHeadlines, s.Get(t, path).Text("h1"))
 	}
 	s.Console.Close() // a session counts what it read when it ends
 	harness.Watch(t, s.Database).Await(t, "0", `select count(*) from pg_stat_activity where datname = current_database() and application_name = 'kesita-console'`)
@@ -50,25 +48,4 @@ func TestAllPagesTogetherReadLessThanTheHistory(t *testing.T) {
 	t.Log(read)
 	require.Greater(t, read, 1000)
 	require.Less(t, read, finished)
-}
-
-// Each request makes a reading of its own, which in production one in five seconds does. Those of the last page share one.
-func BenchmarkPagesBesideAMillionFinishedWorkflows(b *testing.B) {
-	s := withHistory(b, 1_000_000)
-	for _, path := range slices.Concat(measuredPages, []string{"/?shared"}) {
-		if path == "/?shared" {
-			s.Viewer = viewer.Of(b, s.Database)
-		}
-		b.Run(strings.Replace(path, "/", "page_", 1), func(b *testing.B) {
-			var times []float64
-			for b.Loop() {
-				began := time.Now()
-				require.Equal(b, http.StatusOK, s.Get(b, path).Status)
-				times = append(times, time.Since(began).Seconds()*1000)
-			}
-			slices.Sort(times)
-			b.ReportMetric(times[len(times)/2], "median-ms")
-			b.ReportMetric(times[len(times)*95/100], "p95-ms")
-		})
-	}
 }

@@ -5,6 +5,7 @@ import (
 	_ "embed" // the query
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -44,14 +45,23 @@ type source struct {
 	labels              labels
 }
 
+// Values of plan_cache_mode. Planning the queries of a reading takes longer than running them; a list needs a plan for its filter.
+const (
+	planOnce     = "force_generic_plan"
+	planAsNeeded = "auto"
+)
+
 // connect returns a pool that connects when it is used: a console must start while a database is away.
-func connect(ctx context.Context, url string) (*pgxpool.Pool, error) {
+func connect(ctx context.Context, url, plans string) (*pgxpool.Pool, error) {
 	config, err := pgxpool.ParseConfig(url)
 	if err != nil {
 		return nil, errors.New("database url is not valid") // the driver's text may hold the password
 	}
 	t := timing.Production()
 	config.MaxConns, config.ConnConfig.ConnectTimeout = 1, t.Connect
+	// The session keeps the plans, also for the first viewer after a quiet night.
+	config.MaxConnLifetime, config.MaxConnIdleTime = 0, math.MaxInt64
+	config.ConnConfig.RuntimeParams["plan_cache_mode"] = plans
 	config.ConnConfig.RuntimeParams["application_name"] = "kesita-console"
 	config.ConnConfig.RuntimeParams["statement_timeout"] = fmt.Sprint(t.Statement.Milliseconds())
 	config.ConnConfig.RuntimeParams["lock_timeout"] = fmt.Sprint(t.RowLock.Milliseconds())
