@@ -1,6 +1,7 @@
 # The image of one program of cmd: docker build --build-arg PROGRAM=product .
 #
-# make image makes the same images of all programs, without this file: kesita release build needs no engine.
+# This is the only recipe. kesita release build and make image follow it without an engine, so that one commit has one digest.
+# They refuse a line that cmd/kesita/image/recipe.go does not know.
 ARG BUILDER=docker.io/library/golang:1.26.8-bookworm@sha256:f4191582e1522dfc5980a6bdc0309a756f9697f3e7d0f199c7e26fc82ab324fd
 ARG PROGRAM=product
 ARG VERSION=devel
@@ -12,19 +13,21 @@ COPY . .
 ARG PROGRAM
 ARG VERSION
 ARG REVISION
-RUN mkdir -p -m 1777 /image/tmp && mkdir -m 755 /image/bin && ln -s ../service /image/bin/${PROGRAM} \
-	&& CGO_ENABLED=0 go build -trimpath -buildvcs=false -o /image/service \
+ARG IMAGE=/image
+# The program belongs to root, so that the process cannot change it. The link is its name for docker exec.
+RUN umask 022 && mkdir -p -m 1777 "${IMAGE}/tmp" && mkdir -m 755 "${IMAGE}/bin" && ln -s ../service "${IMAGE}/bin/${PROGRAM}" \
+	&& CGO_ENABLED=0 go build -trimpath -buildvcs=false -o "${IMAGE}/service" \
 	-ldflags "-s -w -X github.com/kesita/platform/worker/app.version=${VERSION} -X github.com/kesita/platform/worker/app.revision=${REVISION}" \
-	./cmd/${PROGRAM}
+	"./cmd/${PROGRAM}"
 
 FROM scratch
 ARG PROGRAM
 ARG VERSION
 ARG REVISION
-LABEL org.opencontainers.image.title="kesita ${PROGRAM}" \
-	org.opencontainers.image.source="https://github.com/kesita/platform" \
-	org.opencontainers.image.revision="${REVISION}" \
-	org.opencontainers.image.version="${VERSION}"
+LABEL org.opencontainers.image.title="kesita ${PROGRAM}"
+LABEL org.opencontainers.image.source="https://github.com/kesita/platform"
+LABEL org.opencontainers.image.revision="${REVISION}"
+LABEL org.opencontainers.image.version="${VERSION}"
 ENV PATH=/bin
 USER 65532:65532
 ENTRYPOINT ["/service"]

@@ -1,16 +1,14 @@
-// Package image makes the container images of the programs in cmd, without a container engine: the same source tree,
-// version and Go release give the same digest on every machine. An image holds one static program, which is its first
+// Package image makes the container images of the programs in cmd. It follows the Dockerfile without a container engine: the same
+// source tree, version and Go release give the same digest on every machine. An image holds one static program, which is its first
 // process, and an empty /tmp. Root certificates and time zones are in the program; see worker/app.
 package image
 
 import (
-	"archive/tar"
 	"bytes"
 	"context"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -65,64 +63,45 @@ func Build(ctx context.Context, o Options) (map[string]Built, error) {
 	if len(o.Programs) == 0 {
 		o.Programs = Programs()
 	}
-	compiled, err := os.MkdirTemp("", "kesita-image-")
+	roots, err := os.MkdirTemp("", "kesita-image-")
 	if err != nil {
 		return nil, fmt.Errorf("make temporary folder: %w", err)
 	}
-	defer func() { _ = os.RemoveAll(compiled) }() // the result does not depend on it
-	if err := o.compile(ctx, compiled); err != nil {
-		return nil, err
-	}
+	defer func() { _ = os.RemoveAll(roots) }() // the result does not depend on it
 	if err := os.MkdirAll(o.Folder, 0o755); err != nil {
 		return nil, fmt.Errorf("make folder for images: %w", err)
 	}
 	built := map[string]Built{}
 	for _, program := range o.Programs {
-		if built[program], err = o.save(program, filepath.Join(compiled, program)); err != nil {
+		if built[program], err = o.build(ctx, program, filepath.Join(roots, program)); err != nil {
 			return nil, fmt.Errorf("image of %s: %w", program, err)
 		}
 	}
 	return built, nil
 }
 
-// compile writes the programs into a folder, all with one call, so that they share what they have in common. The
-// Dockerfile compiles in the same way.
-func (o Options) compile(ctx context.Context, folder string) error {
-	system, architecture, _ := strings.Cut(o.Platform, "/")
-	const build = "github.com/kesita/platform/worker/app"
-	args := []string{
-		"build", "-trimpath", "-buildvcs=false", "-o", folder + string(filepath.Separator),
-		"-ldflags", fmt.Sprintf("-s -w -X %[1]s.version=%[2]s -X %[1]s.revision=%[3]s", build, o.Source.Version, o.Source.Revision),
-	}
-	for _, program := range o.Programs {
-		args = append(args, "./cmd/"+program)
-	}
-	command := exec.CommandContext(ctx, "go", args...)
-	command.Dir = o.Source.Folder
-	// Settings of this machine must not change what is compiled.
-	command.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+system, "GOARCH="+architecture,
-		"GOFLAGS=", "GOEXPERIMENT=", "GOAMD64=", "GOARM64=", "GOFIPS140=", "GOWORK=off")
-	if said, err := command.CombinedOutput(); err != nil {
-		return fmt.Errorf("compile: %w: %s", err, bytes.TrimSpace(said))
-	}
-	return nil
-}
-
-// save writes the archive of one image.
-func (o Options) save(program, binary string) (Built, error) {
+// build writes the archive of one image, whose files are made in the folder root.
+func (o Options) build(ctx context.Context, program, root string) (Built, error) {
 	reference, err := name.NewTag("kesita/" + program + ":v" + strings.Trim(o.Source.Version, "()")) // "(devel)" is no tag
 	if err != nil {
 		return Built{}, err
 	}
-	files, err := o.files(binary)
+	config, err := o.follow(ctx, program, root)
 	if err != nil {
 		return Built{}, err
+	}
+	files, err := o.pack(os.DirFS(root))
+	if err != nil {
+		return Built{}, fmt.Errorf("archive files: %w", err)
 	}
 	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(files)), nil }, tarball.WithCompressedCaching)
 	if err != nil {
 		return Built{}, fmt.Errorf("make layer: %w", err)
 	}
-	image, err := mutate.ConfigFile(empty.Image, o.config(program))
+	system, architecture, _ := strings.Cut(o.Platform, "/")
+	image, err := mutate.ConfigFile(empty.Image, &v1.ConfigFile{
+		OS: system, Architecture: architecture, Created: v1.Time{Time: o.Source.Time}, RootFS: v1.RootFS{Type: "layers"}, Config: config,
+	})
 	if err != nil {
 		return Built{}, fmt.Errorf("configure: %w", err)
 	}
@@ -140,46 +119,3 @@ func (o Options) save(program, binary string) (Built, error) {
 }
 
 func archive(folder, program string) string { return filepath.Join(folder, program+".tar") }
-
-// files are the root file system of an image: the program, which belongs to root, so that the process cannot change it,
-// its name for docker exec, and a folder for temporary files. They have the time of the revision.
-func (o Options) files(binary string) ([]byte, error) {
-	program, err := os.ReadFile(binary)
-	if err != nil {
-		return nil, fmt.Errorf("read program: %w", err)
-	}
-	var files bytes.Buffer
-	archive := tar.NewWriter(&files)
-	for _, header := range []*tar.Header{
-		{Typeflag: tar.TypeReg, Name: "service", Mode: 0o755, Size: int64(len(program)), ModTime: o.Source.Time},
-		{Typeflag: tar.TypeDir, Name: "bin/", Mode: 0o755, ModTime: o.Source.Time},
-		{Typeflag: tar.TypeSymlink, Name: "bin/" + filepath.Base(binary), Linkname: "../service", Mode: 0o777, ModTime: o.Source.Time},
-		{Typeflag: tar.TypeDir, Name: "tmp/", Mode: 0o1777, ModTime: o.Source.Time},
-	} {
-		if err := archive.WriteHeader(header); err != nil {
-			return nil, fmt.Errorf("archive %s: %w", header.Name, err)
-		}
-		if _, err := archive.Write(program[:header.Size]); err != nil {
-			return nil, fmt.Errorf("archive %s: %w", header.Name, err)
-		}
-	}
-	err = archive.Close() // writes the end: before the bytes are taken
-	return files.Bytes(), err
-}
-
-// config is what a container is started with. The Dockerfile says the same.
-func (o Options) config(program string) *v1.ConfigFile {
-	system, architecture, _ := strings.Cut(o.Platform, "/")
-	return &v1.ConfigFile{
-		OS: system, Architecture: architecture, Created: v1.Time{Time: o.Source.Time}, RootFS: v1.RootFS{Type: "layers"},
-		Config: v1.Config{
-			User: "65532:65532", Entrypoint: []string{"/service"}, Env: []string{"PATH=/bin"},
-			Labels: map[string]string{
-				"org.opencontainers.image.title":    "kesita " + program,
-				"org.opencontainers.image.source":   "https://github.com/kesita/platform",
-				"org.opencontainers.image.revision": o.Source.Revision,
-				"org.opencontainers.image.version":  o.Source.Version,
-			},
-		},
-	}
-}

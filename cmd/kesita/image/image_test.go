@@ -38,7 +38,7 @@ func exported(t *testing.T) string {
 	for _, name := range []string{"cmd", "coordination", "docs", "worker"} {
 		require.NoError(t, os.CopyFS(filepath.Join(folder, name), os.DirFS(filepath.Join(root, name))))
 	}
-	for _, name := range []string{"go.mod", "go.sum"} {
+	for _, name := range []string{"go.mod", "go.sum", "Dockerfile"} {
 		text, err := os.ReadFile(filepath.Join(root, name))
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(filepath.Join(folder, name), text, 0o600))
@@ -80,6 +80,17 @@ func TestOnlyProgramsOfTheTreeAreBuilt(t *testing.T) {
 	t.Parallel()
 	_, err := image.Build(t.Context(), image.Options{Programs: []string{"product", "shop"}})
 	require.ErrorContains(t, err, `no program "shop"`)
+}
+
+// A release that left a line out would differ from what an engine builds, and nobody would be told.
+func TestALineOfTheDockerfileThatOnlyAnEngineCanFollowIsRefused(t *testing.T) {
+	t.Parallel()
+	for _, line := range []string{"FROM alpine", "COPY README.md /", "EXPOSE 8080", "ARG TAGS=netgo", "ENV A=1 B=2", `LABEL a="1" b="2"`} {
+		source := t.TempDir()
+		require.NoError(t, os.WriteFile(filepath.Join(source, "Dockerfile"), []byte(line), 0o600))
+		_, err := image.Build(t.Context(), image.Options{Source: image.Source{Folder: source}, Folder: source})
+		require.ErrorContains(t, err, "only an engine can follow this line of the Dockerfile: "+line)
+	}
 }
 
 // An exported tree has no git: it is built under the names that it is given, and never under a guess.

@@ -3,8 +3,10 @@ package image_test
 import (
 	"maps"
 	"os"
+	"os/exec"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -46,15 +48,34 @@ func TestAnImageSaysHowItRunsAndWhatItIs(t *testing.T) {
 	}
 }
 
-// What somebody builds with an engine is what is released, to the byte.
+// An engine makes of the Dockerfile what a release makes of it, to the byte. It compiles without a cache, so it gets the smallest program.
 func TestTheDockerfileMakesWhatIsReleased(t *testing.T) {
-	const program = "product"
-	ofDockerfile := dockerfile(t, program)
-	require.Equal(t, content(t, reference(t, program)), content(t, ofDockerfile))
-	released, built := configuration(t, reference(t, program)), configuration(t, ofDockerfile)
+	const program, version = "provider", "1.2.3-vendored"
+	folder := vendored(t, program)
+	require.NoError(t, release(folder, version, program))
+	ofRelease, ofDockerfile := "kesita/"+program+":v"+version, dockerfile(t, folder, version, program)
+	require.Equal(t, content(t, ofRelease), content(t, ofDockerfile))
+	released, built := configuration(t, ofRelease), configuration(t, ofDockerfile)
 	require.Equal(t, released.Entrypoint, built.Entrypoint)
 	require.Equal(t, released.User, built.User)
 	require.Equal(t, released.Labels, built.Labels)
+	require.Equal(t, released.Env, built.Env)
+}
+
+func TestAnEngineIsSentEachPackageOfEachProgram(t *testing.T) {
+	ignore, err := os.ReadFile(root + "/.dockerignore")
+	require.NoError(t, err)
+	var sent []string
+	for _, found := range regexp.MustCompile(`(?m)^!(.+)$`).FindAllStringSubmatch(string(ignore), -1) {
+		sent = append(sent, regexp.QuoteMeta(found[1]))
+	}
+	packages, err := exec.CommandContext(t.Context(), "go", "list", "-C", root, "-deps", "./cmd/...").Output()
+	require.NoError(t, err)
+	own := regexp.MustCompile(`(?m)^github.com/kesita/platform/(.+)$`).FindAllStringSubmatch(string(packages), -1)
+	require.NotEmpty(t, own)
+	for _, found := range own {
+		require.Regexp(t, "^("+strings.Join(sent, "|")+")(/|$)", found[1], "add its folder to .dockerignore")
+	}
 }
 
 // Whoever compiles, in a pipeline, on a machine or in a container, does it with the Go release that go.mod names, and the

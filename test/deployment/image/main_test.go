@@ -63,42 +63,45 @@ func run(m *testing.M) int {
 	return code
 }
 
-// source is a copy of what the programs are made of, with the modules, so that nothing needs a network. Its images are
-// compiled once, and loaded into the engine.
-var source = sync.OnceValues(func() (string, error) {
-	folder := filepath.Join(scratch, "source")
-	command := exec.Command("sh", "-euc", `mkdir "$1"
-		cp -R Dockerfile .dockerignore go.mod go.sum cmd coordination docs worker "$1"
-		go mod vendor -o "$1/vendor"`, "sh", folder)
-	command.Dir = root
-	if said, err := command.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("copy the source tree: %w: %s", err, said)
-	}
-	_, err := image.Build(context.Background(), image.Options{
+// release builds images of a source tree as a release does, and brings them into the engine.
+func release(folder, version string, programs ...string) error {
+	built, err := image.Build(context.Background(), image.Options{
 		Source:   image.Source{Folder: folder, Version: version, Revision: revision, Time: time.Unix(1_750_000_000, 0)},
-		Platform: "linux/" + runtime.GOARCH, Folder: scratch,
+		Platform: "linux/" + runtime.GOARCH, Programs: programs, Folder: scratch,
 	})
-	for _, program := range image.Programs() {
+	for program := range built {
 		if err == nil {
 			_, err = docker.Docker(context.Background(), "load", "--quiet", "--input", filepath.Join(scratch, program+".tar"))
 		}
 	}
-	return folder, err
-})
+	return err
+}
+
+var load = sync.OnceValue(func() error { return release(root, version) })
 
 // reference is the name of a program's image, which is in the engine then.
 func reference(t *testing.T, program string) string {
 	t.Helper()
-	_, err := source()
-	require.NoError(t, err)
+	require.NoError(t, load())
 	return "kesita/" + program + ":" + tag
 }
 
-// dockerfile builds the image of a program as somebody does who has an engine, and returns its name.
-func dockerfile(t *testing.T, program string) string {
+// vendored copies the packages of one program, with the modules that they import, so that a build needs no network.
+func vendored(t *testing.T, program string) (folder string) {
 	t.Helper()
-	folder, err := source()
-	require.NoError(t, err)
+	folder = t.TempDir()
+	command := exec.CommandContext(t.Context(), "sh", "-euc", `cp Dockerfile .dockerignore go.mod go.sum "$1"
+		go list -deps "./cmd/$2" | sed -n 's|^github.com/kesita/platform/||p' | tar -c --exclude='*_test.go' -f - -T - | tar -xf - -C "$1"
+		go mod vendor -C "$1"`, "sh", folder, program)
+	command.Dir = root
+	said, err := command.CombinedOutput()
+	require.NoError(t, err, "%s", said)
+	return folder
+}
+
+// dockerfile builds the image of a program as somebody does who has an engine, and returns its name.
+func dockerfile(t *testing.T, folder, version, program string) string {
+	t.Helper()
 	builder, err := docker.Builder(t.Context())
 	require.NoError(t, err)
 	arguments := []string{"BUILDER=" + builder, "PROGRAM=" + program, "VERSION=" + version, "REVISION=" + revision}

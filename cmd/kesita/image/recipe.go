@@ -1,0 +1,111 @@
+package image
+
+import (
+	"archive/tar"
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	v1 "github.com/google/go-containerregistry/pkg/v1"
+)
+
+// follow does what the Dockerfile says, with this machine's Go in the place of the builder: the files of the image go to the folder root.
+// It returns what a container is started with.
+func (o Options) follow(ctx context.Context, program, root string) (v1.Config, error) {
+	config := v1.Config{Labels: map[string]string{}}
+	text, err := os.ReadFile(filepath.Join(o.Source.Folder, "Dockerfile"))
+	if err != nil {
+		return config, fmt.Errorf("read recipe: %w", err)
+	}
+	arguments := map[string]string{"PROGRAM": program, "VERSION": o.Source.Version, "REVISION": o.Source.Revision, "IMAGE": root}
+	// These lines move files between the stages of an engine.
+	frame := []string{"FROM ${BUILDER} AS build", "WORKDIR /src", "COPY . .", "FROM scratch", "COPY --from=build /image /"}
+	for line := range strings.SplitSeq(strings.ReplaceAll(string(text), "\\\n", ""), "\n") {
+		instruction, rest, _ := strings.Cut(line, " ")
+		key, value, _ := strings.Cut(rest, "=")
+		_, given := arguments[key]
+		switch {
+		case line == "", line[0] == '#', slices.Contains(frame, line), instruction == "ARG" && (given || key == "BUILDER"):
+		case instruction == "RUN":
+			err = o.run(ctx, rest, arguments)
+		case instruction == "LABEL" && !strings.Contains(value, "="):
+			config.Labels[key] = os.Expand(strings.Trim(value, `"`), func(name string) string { return arguments[name] })
+		case instruction == "ENV" && !strings.ContainsAny(rest, ` "$`):
+			config.Env = append(config.Env, rest)
+		case instruction == "USER":
+			config.User = rest
+		case instruction == "ENTRYPOINT":
+			err = json.Unmarshal([]byte(rest), &config.Entrypoint)
+		default:
+			return config, fmt.Errorf("only an engine can follow this line of the Dockerfile: %s", line)
+		}
+		if err != nil {
+			return config, fmt.Errorf("follow %s of the Dockerfile: %w", instruction, err)
+		}
+	}
+	return config, nil
+}
+
+func (o Options) run(ctx context.Context, script string, arguments map[string]string) error {
+	system, architecture, _ := strings.Cut(o.Platform, "/")
+	command := exec.CommandContext(ctx, "sh", "-c", script)
+	command.Dir = o.Source.Folder
+	// Settings of this machine must not change what is compiled.
+	command.Env = append(os.Environ(), "GOOS="+system, "GOARCH="+architecture,
+		"GOFLAGS=", "GOEXPERIMENT=", "GOAMD64=", "GOARM64=", "GOFIPS140=", "GOWORK=off")
+	for name, value := range arguments {
+		command.Env = append(command.Env, name+"="+value)
+	}
+	if said, err := command.CombinedOutput(); err != nil {
+		return fmt.Errorf("%w: %s", err, bytes.TrimSpace(said))
+	}
+	return nil
+}
+
+// pack archives the files of an image. Nothing of this machine goes with them: they belong to root, and have the time of the revision.
+func (o Options) pack(root fs.FS) ([]byte, error) {
+	var packed bytes.Buffer
+	archive := tar.NewWriter(&packed)
+	err := fs.WalkDir(root, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || name == "." {
+			return err
+		}
+		info, err := entry.Info()
+		if err != nil {
+			return err
+		}
+		var content []byte
+		header := &tar.Header{Name: name, Mode: int64(info.Mode().Perm()), ModTime: o.Source.Time}
+		if info.Mode()&fs.ModeSticky != 0 {
+			header.Mode |= 0o1000
+		}
+		switch entry.Type() {
+		case fs.ModeDir:
+			header.Typeflag, header.Name = tar.TypeDir, name+"/"
+		case fs.ModeSymlink:
+			header.Typeflag, header.Mode = tar.TypeSymlink, 0o777 // macOS gives a link a mode of its own
+			header.Linkname, err = fs.ReadLink(root, name)
+		default:
+			content, err = fs.ReadFile(root, name)
+			header.Size = int64(len(content))
+		}
+		if err == nil {
+			err = archive.WriteHeader(header)
+		}
+		if err == nil {
+			_, err = archive.Write(content)
+		}
+		return err
+	})
+	if err == nil {
+		err = archive.Close() // writes the end: before the bytes are taken
+	}
+	return packed.Bytes(), err
+}
