@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io"
 	"net"
@@ -185,6 +186,9 @@ func unread(service string, err error) matter {
 	m := matter{
 		Urgency: outage, Service: service, Title: "The database of " + service + " does not answer", Why: sentence(strings.Join(strings.Fields(pgerr.Text(err)), " ")),
 		Do: "If the workers cannot reach it either, their work waits and none is lost. When it is back:", Command: "kesita doctor",
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		m.Why = "The console has waited for it in vain."
 	}
 	if pgerr.Locked(err) {
 		m.Title, m.Why = "The database of "+service+" is locked", "A session has locked a whole table, as a migration does."

@@ -1,6 +1,8 @@
 package console
 
 import (
+	"context"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -16,4 +18,11 @@ func TestEachCauseAndEachCheckHasItsWords(t *testing.T) {
 	for _, check := range inspect.Checks() {
 		assert.NotZero(t, symptoms()[check], check)
 	}
+}
+
+func TestASilentDatabaseIsToldInPlainWords(t *testing.T) {
+	t.Parallel()
+	m := unread("shop", fmt.Errorf("begin: %w", context.DeadlineExceeded))
+	assert.Equal(t, "The database of shop does not answer", m.Title)
+	assert.Equal(t, "The console has waited for it in vain.", m.Why)
 }

@@ -116,6 +116,15 @@ func TestAWorkflowHasItsExplanationAndItsTimeline(t *testing.T) {
 	assert.Equal(t, "a/1", s.Get(t, links[len(links)-1]).Text("Workflow"), "the IDs that begin so")
 }
 
+func TestAnIDThatWasPastedWithSpacesIsFound(t *testing.T) {
+	t.Parallel()
+	s := newScene(t)
+	s.lose("a", 2)
+	s.lose(" a", 4)
+	assert.Equal(t, "It is held back", s.Get(t, "/workflow?id=+a+").Text("h1"))
+	assert.Equal(t, "It is in quarantine", s.Get(t, "/workflow?id=+a").Text("h1"), "an ID may have spaces of its own")
+}
+
 func TestTheListIsFilteredAndItsPagesDoNotShiftWhenWorkArrives(t *testing.T) {
 	t.Parallel()
 	s := newScene(t)

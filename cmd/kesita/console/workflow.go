@@ -51,12 +51,21 @@ type stretch struct {
 	From, Length time.Duration
 }
 
-// workflow asks all databases at once, so that a silent one hides no workflow of another.
+// workflow is the page of the ID as it was given, else of the ID without the spaces that come with pasting.
 func (c *Console) workflow(r *http.Request) page {
 	id, sources := r.URL.Query().Get("id"), c.named(r.URL.Query().Get("service"))
+	p := c.seek(r.Context(), sources, id)
+	if trimmed := strings.TrimSpace(id); p.status == http.StatusNotFound && trimmed != id {
+		return c.seek(r.Context(), sources, trimmed)
+	}
+	return p
+}
+
+// seek asks all databases at once, so that a silent one hides no workflow of another.
+func (c *Console) seek(ctx context.Context, sources []*source, id string) page {
 	answers := make(chan story, len(sources))
 	for _, s := range sources {
-		go func() { answers <- s.story(context.WithoutCancel(r.Context()), id) }() // a cancelled question would cost the connection
+		go func() { answers <- s.story(context.WithoutCancel(ctx), id) }() // a cancelled question would cost the connection
 	}
 	missing := page{Template: "missing", Title: "There is no such workflow", Body: id, status: http.StatusNotFound}
 	for range sources {
