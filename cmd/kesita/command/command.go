@@ -14,6 +14,7 @@ import (
 	"github.com/caarlos0/env/v11"
 
 	"github.com/kesita/platform/coordination"
+	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/worker/app"
 	"github.com/kesita/platform/worker/services"
 )
@@ -107,6 +108,10 @@ func Main(ctx context.Context, args, environ []string, stdin io.Reader, stdout, 
 	case errors.As(err, &f):
 		_, _ = fmt.Fprintf(stderr, "kesita: %s: %s\n", what, paragraphs(err.Error()))
 		return f.status
+	case s.unsetAPI != "" && pgerr.Of(err) == pgerr.Permission:
+		_, _ = fmt.Fprintf(stderr, "kesita: %s: %s\n  hint: this needs the api login: set %s. To end work as an operator: kesita workflows cancel\n",
+			what, paragraphs(err.Error()), s.unsetAPI)
+		return coordination.ExitPermission
 	default:
 		text, code := app.Explain("kesita", what, err)
 		_, _ = io.WriteString(stderr, text)
@@ -151,6 +156,8 @@ type session struct {
 	change map[string]string
 	// number is that of --database.
 	number *int
+	// unsetAPI is the variable of the api login, when the command looked for it and took the reader's.
+	unsetAPI string
 }
 
 type sessionKey struct{}

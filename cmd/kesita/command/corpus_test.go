@@ -73,3 +73,20 @@ func TestSources(t *testing.T) {
 		require.Regexp(t, ` 1 +- +kesita corpus remove \S+/older\n.* 2 +- +kesita corpus remove \S+/old/\n`, ok(t, p.as("reader"), "", "log"))
 	})
 }
+
+// As in the console's container on Azure: no runbook needs that login.
+func TestACommandThatLacksTheAPILoginNamesIt(t *testing.T) {
+	t.Parallel()
+	p := migrated(t, "corpus")
+	onCall := []string{"CORPUS_DATABASE_URL=" + p.url("reader"), "CORPUS_OPERATOR_DATABASE_URL=" + p.url("owner")}
+	ok(t, p.as("api"), "", "corpus", "add", "--id", "nightly", "/docs")
+	require.Regexp(t, `state +queued`, ok(t, onCall, "", "corpus", "status", "nightly"))
+
+	a := call(t, onCall, "", "corpus", "cancel", "nightly")
+	require.Equal(t, coordination.ExitPermission, a.code)
+	require.Contains(t, a.stderr, "hint: this needs the api login: set CORPUS_API_DATABASE_URL")
+	require.NotContains(t, a.stderr, "migration")
+
+	a = call(t, []string{"CORPUS_API_DATABASE_URL=" + p.url("reader")}, "", "corpus", "cancel", "nightly")
+	require.Contains(t, a.stderr, "hint: the login lacks a privilege", "it is set, and wrong")
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -50,6 +51,9 @@ func refusePasswords(parsed *kong.Context) error {
 // of returns a service's databases: the flag's, else those of the first variable that is set.
 func (d database) of(s *session, service string, variables ...string) ([]place, error) {
 	url := d.DatabaseURL
+	if api := own(service, apiVariable); slices.Contains(variables, apiVariable) && url+s.environ[api] == "" && s.environ[own(service, databaseVariable)] != "" {
+		s.unsetAPI = api
+	}
 	for _, variable := range append(variables, databaseVariable) {
 		url = cmp.Or(url, s.environ[own(service, variable)])
 	}

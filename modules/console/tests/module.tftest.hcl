@@ -9,6 +9,15 @@ run "the_pages_read_and_the_operator_owns" {
   }
 }
 
+run "it_has_the_logins_that_runbooks_use_and_not_the_apis" {
+  command = plan
+
+  assert {
+    condition     = toset(azurerm_container_app.this.secret[*].name) == toset(["console-token", "product-database-password", "product-worker-database-password", "product-operator-database-password"])
+    error_message = "the token, and the passwords of reader, worker and owner"
+  }
+}
+
 run "several_databases_are_a_list" {
   command = plan
 
