@@ -265,7 +265,7 @@ func unready(t *testing.T) *scene {
 	s := &scene{
 		workers: []replica{{w, "replica-1"}}, postgres: postgres.Shared(t).BinDir(), names: [][2]string{{service.Name, "product"}}, acts: map[string]func(){},
 		environment: map[string]string{
-			"PRODUCT_DATABASE_URL": as(service.WorkerURL, "reader"), "PRODUCT_WORKER_DATABASE_URL": service.WorkerURL, "DATABASE_URL": as(service.WorkerURL, "reader"),
+			"PRODUCT_DATABASE_URL": service.ReaderURL, "PRODUCT_WORKER_DATABASE_URL": service.WorkerURL, "DATABASE_URL": service.ReaderURL,
 			"CONTROL_DATABASE_URL": through,
 		},
 	}

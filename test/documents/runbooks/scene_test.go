@@ -129,6 +129,3 @@ func misled(t *testing.T, address string) string {
 	u.User = url.UserPassword(u.User.Username(), "wrong")
 	return u.String()
 }
-
-// as is a URL with the login of another kind: all have one password.
-func as(address, kind string) string { return strings.Replace(address, "_worker:", "_"+kind+":", 1) }

@@ -41,7 +41,7 @@ func newOffice(t *testing.T) office {
 	provider := httptest.NewServer(shipped)
 	t.Cleanup(provider.Close)
 	return office{&scene{acts: map[string]func(){}, environment: map[string]string{
-		"PRODUCT_DATABASE_URL": as(db.WorkerURL, "reader"), "PRODUCT_OPERATOR_DATABASE_URL": db.URL,
+		"PRODUCT_DATABASE_URL": db.ReaderURL, "PRODUCT_OPERATOR_DATABASE_URL": db.URL,
 	}}, db, provider}
 }
 
@@ -163,7 +163,7 @@ func TestTheRunbookOfARestoreIsTrue(t *testing.T) {
 			}
 			disconnect := func() { o.db.Reset(); o.db.API.Reset() }
 			disconnect()
-			execute(t, admin, `create database `+name+`_backup template `+name+` owner `+o.db.Name+`_owner`)
+			execute(t, admin, `create database `+name+`_backup template `+name+` owner `+o.db.Config().ConnConfig.User)
 			forgotten()
 			disconnect()
 			execute(t, admin, `drop database `+name+` with (force)`, `alter database `+name+`_backup rename to `+name)

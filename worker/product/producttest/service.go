@@ -1,18 +1,15 @@
 package producttest
 
 import (
-	"crypto/rand"
 	"io/fs"
 	"math"
-	"strings"
 	"testing"
 	"testing/fstest"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/kesita/platform/test/harness/leak"
-	"github.com/kesita/platform/test/harness/postgres"
+	"github.com/kesita/platform/test/harness/fixture"
 	"github.com/kesita/platform/worker/migrate"
 	"github.com/kesita/platform/worker/product"
 	"github.com/kesita/platform/worker/product/client"
@@ -23,54 +20,45 @@ import (
 type Service struct {
 	// Database is open for the owner, who is no worker.
 	Database
-	// WorkerURL and APIURL lead to the database with those logins.
-	WorkerURL, APIURL string
+	// WorkerURL, APIURL and ReaderURL lead to the database with those logins.
+	WorkerURL, APIURL, ReaderURL string
 	// API is open for the API's login.
 	API *pgxpool.Pool
 }
 
-// Deploy creates the database and its logins and runs the migration. The
-// database lives as long as the shared server.
+// Deploy returns a copy of a database that was really migrated. It lives as long as the test.
 func Deploy(t testing.TB) Service {
 	t.Helper()
-	s, _ := DeployUpTo(t, math.MaxInt)
-	return s
+	return open(t, fixture.CopyOf(t, product.Service()))
 }
 
-// DeployUpTo is Deploy of an earlier release, which ends with the migration of that number. rest runs the later ones.
+// DeployUpTo migrates a database with logins of its own as an earlier release does, which ends with the migration of that number.
+// rest runs the later ones.
 func DeployUpTo(t testing.TB, last int) (_ Service, rest func()) {
 	t.Helper()
-	server := postgres.Shared(t)
-	name := "product_" + strings.ToLower(rand.Text()[:12])
-	password := leak.Secret()
-	login := func(kind string) migrate.Login { return migrate.Login{Name: name + "_" + kind, Password: password} }
-	bootstrap := migrate.Bootstrap{
-		AdminURL: server.AdminURL("postgres"), Database: name,
-		Owner: login("owner"), Worker: login("worker"), API: login("api"), Reader: login("reader"),
-	}
-	require.NoError(t, bootstrap.Create(t.Context()))
+	d := fixture.Unmigrated(t)
 	upTo := func(last int) {
-		_, err := migrate.Run(t.Context(), migrate.Config{
-			OwnerURL: server.URL(bootstrap.Owner.Name, password, name),
-			Service:  migrate.Service{Application: product.Application, Schema: "product", Migrations: migrations(t, last)},
-			Logins:   migrate.Logins{Worker: bootstrap.Worker.Name, API: bootstrap.API.Name, Reader: bootstrap.Reader.Name},
-		})
+		config := d.MigrateConfig(t)
+		config.Service = migrate.Service{Application: product.Application, Schema: "product", Migrations: migrations(t, last)}
+		_, err := migrate.Run(t.Context(), config)
 		require.NoError(t, err)
 	}
 	upTo(last)
-	s := Service{
-		WorkerURL: server.URL(bootstrap.Worker.Name, password, name),
-		APIURL:    server.URL(bootstrap.API.Name, password, name),
+	return open(t, d), func() { upTo(math.MaxInt) }
+}
+
+func open(t testing.TB, d *fixture.Database) Service {
+	t.Helper()
+	pool := func(url string) *pgxpool.Pool {
+		pool, err := pgxpool.New(t.Context(), url)
+		require.NoError(t, err)
+		t.Cleanup(pool.Close)
+		return pool
 	}
-	owner := server.URL(bootstrap.Owner.Name, password, name)
-	pool, err := pgxpool.New(t.Context(), owner)
-	require.NoError(t, err)
-	t.Cleanup(pool.Close)
-	s.Database = Database{Pool: pool, Name: name, URL: owner}
-	s.API, err = pgxpool.New(t.Context(), s.APIURL)
-	require.NoError(t, err)
-	t.Cleanup(s.API.Close)
-	return s, func() { upTo(math.MaxInt) }
+	return Service{
+		Database:  Database{Pool: pool(d.OwnerURL), Name: d.Name, URL: d.OwnerURL},
+		WorkerURL: d.WorkerURL, APIURL: d.APIURL, ReaderURL: d.ReaderURL, API: pool(d.APIURL),
+	}
 }
 
 func migrations(t testing.TB, last int) fs.FS {
