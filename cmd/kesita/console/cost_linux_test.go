@@ -33,10 +33,12 @@ func TestTheCostOfEachPageIsUnder50MillisecondsBesideAMillionFinishedWorkflows(t
 			require.Equal(t, http.StatusOK, page.Status)
 			require.Regexp(t, measuredHeadlines, page.Text("h1"))
 		}
-		t.Logf("%s: medians: %v of processor time, %v by the clock", path, median(used), median(passed))
+		t.Logf("%s: processor time %v at least, median %v; by the clock, median %v", path, slices.Min(used).Round(shown), median(used), median(passed))
 		require.Less(t, slices.Min(used), 50*time.Millisecond, path) // a busy neighbour slows the processor itself
 	}
 }
+
+const shown = 100 * time.Microsecond
 
 // processorTime is what this process and some others have used so far.
 func processorTime(t *testing.T, others []int) time.Duration {
@@ -56,5 +58,5 @@ func processorTime(t *testing.T, others []int) time.Duration {
 
 func median(times []time.Duration) time.Duration {
 	slices.Sort(times)
-	return times[len(times)/2].Round(100 * time.Microsecond)
+	return times[len(times)/2].Round(shown)
 }
