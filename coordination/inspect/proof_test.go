@@ -96,6 +96,8 @@ type weakness struct {
 
 func weaknesses(guard string) []weakness {
 	changed := func(pairs ...string) string { return strings.NewReplacer(pairs...).Replace(guard) }
+	const refuse = "perform workflow_coordination.refuse(own);"
+	spared := func(who string) string { return changed(refuse, "if "+who+" then return null; end if; "+refuse) }
 	const trigger = `create or replace trigger workflow_lease_guard before `
 	return []weakness{
 		{"TriggerDropped", `drop trigger workflow_lease_guard on shop.orders`, "shop.orders", "let through"},
@@ -104,15 +106,14 @@ func weaknesses(guard string) []weakness {
 		{"GuardForRowsOnly", `drop trigger workflow_lease_guard on shop.orders; create trigger row_guard before insert or update or delete on shop.orders
 			for each row execute function workflow_coordination.guard_write()`, "shop.orders", "let through"},
 		{"FunctionThatReturnsNull", changed("if not exists (select from", "return null; if not exists (select from"), "dbos.workflow_status", "let through"},
-		{"NoIdentityIsTakenForAnAPI", changed("if own is null", "if claimed is null then return null; end if; if own is null"), "shop.orders", "delete, insert, update by no identity was let through"},
-		{"AnEmptyIdentityIsTakenForNone", changed("if own is null", "if claimed = '' then return null; end if; if own is null"), "shop.orders", "by an empty identity was let through"},
-		{"UnknownExecutorsMayWrite", changed("perform workflow_coordination.refuse(own);", `if not exists (select from workflow_coordination.executor e
-			where e.executor_id = own) then return null; end if; perform workflow_coordination.refuse(own);`), "shop.orders", "by an unknown executor"},
-		{"ExpiryIsNotChecked", changed("e.expires_at > clock_timestamp()", "true", "until <= clock_timestamp()", "false"), "shop.orders", "by an expired executor"},
+		{"NoIdentityIsTakenForAnAPI", spared("current_setting('kesita.executor_id', true) is null"), "shop.orders", "delete, insert, update by no identity was let through"},
+		{"AnEmptyIdentityIsTakenForNone", spared("current_setting('kesita.executor_id', true) = ''"), "shop.orders", "by an empty identity was let through"},
+		{"UnknownExecutorsMayWrite", spared("own is not null and own not in (select executor_id from workflow_coordination.executor)"), "shop.orders", "by an unknown executor"},
+		{"ExpiryIsNotChecked", changed("e.expires_at > clock_timestamp()", "true", "until > clock_timestamp()", "until is not null"), "shop.orders", "by an expired executor"},
 		{"StateIsNotChecked", changed("e.state = 'active'", "true"), "shop.orders", "by a released executor"},
-		{"OneIsolationLevelIsForgotten", changed("if own is null", "if current_setting('transaction_isolation') <> 'read committed' then return null; end if; if own is null"), "shop.orders", "at repeatable read"},
+		{"OneIsolationLevelIsForgotten", spared("current_setting('transaction_isolation') <> 'read committed'"), "shop.orders", "at repeatable read"},
 		{"TransactionsMayLastForEver", changed("bound_ms *", "1e9 *"), "shop.orders", "by a transaction that is too long"},
-		{"NobodyMayWrite", changed("if until is null then", "if true then"), "shop.orders", "by a valid executor"},
+		{"NobodyMayWrite", changed("if until > clock_timestamp() then", "if false then"), "shop.orders", "by a valid executor"},
 	}
 }
 

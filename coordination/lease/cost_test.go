@@ -31,6 +31,26 @@ func TestAnUpdateOfTheJournalCostsNothingUntilItFindsARow(t *testing.T) {
 	require.ErrorContains(t, exec(`update dbos.workflow_status set executor_id = 'me'`), "KF001")
 }
 
+// The SDK writes a result with "on conflict do update", for which PostgreSQL fires the triggers of both statements.
+func TestAResultIsGuardedOnce(t *testing.T) {
+	t.Parallel()
+	d := fixture.Copy(t)
+	executor := d.Executor(t, time.Hour.Milliseconds())
+	conn := d.As(t, executor)
+	_, err := conn.Exec(t.Context(), `insert into dbos.workflow_status (workflow_uuid) values ('one')`)
+	require.NoError(t, err)
+	var plan string
+	require.NoError(t, conn.QueryRow(t.Context(), `explain (analyze, format yaml) insert into dbos.workflow_output (workflow_uuid, output) values ('one', '1')
+		on conflict (workflow_uuid) do update set output = excluded.output`).Scan(&plan))
+	require.Regexp(t, `"workflow_lease_guard"[^-]*Calls: 1\b`, plan)
+
+	d.Expire(t, executor)
+	for _, change := range []string{`output = '2'`, `workflow_uuid = 'two'`} {
+		_, err := conn.Exec(t.Context(), `update dbos.workflow_output set `+change)
+		require.ErrorContains(t, err, "KF001", change)
+	}
+}
+
 // The server's time for one statement that writes no row, with the guard and without. The difference is what the guard costs:
 //
 //	go test ./coordination/lease -run '^$' -bench Guard

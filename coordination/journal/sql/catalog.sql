@@ -52,8 +52,10 @@ begin
             added := added + 1;
         end if;
     end loop;
-    -- After each step the SDK sets the workflow's executor where it differs, which is nearly nowhere.
-    perform workflow_coordination.spare_empty_updates('dbos.workflow_status', 'workflow_uuid', 'status');
+    -- After each step the SDK sets the workflow's executor where it differs, which is nearly nowhere. And it writes a result with
+    -- "on conflict do update", which is an insert and an empty update.
+    perform workflow_coordination.spare_empty_updates('dbos.workflow_status', 'workflow_uuid', 'status'),
+            workflow_coordination.spare_empty_updates('dbos.workflow_output', 'workflow_uuid', 'workflow_uuid');
     return added + workflow_coordination.install_claim_counter();
 end
 $$;

@@ -3,7 +3,7 @@
 -- What a refusal says (SQLSTATE):
 --   KF001 lease expired          KF002 lease revoked or released     KF003 no identity, or an unknown one
 --   KF004 transaction too long   KF005 login is not a worker         KF006 database of another application
---   KF007 guards incomplete      KF008 journal or schema not supported
+--   KF007 guards incomplete      KF008 journal or schema not supported   KF009 checkpoint not written
 
 -- timeline: which history of its cluster this server writes; null on a standby. It changes when a standby is promoted or a
 -- backup is restored, and then commits may be missing that a worker still remembers: it believes that a step is done whose
@@ -16,67 +16,55 @@ $$;
 -- guard_write: the trigger function. It takes FOR KEY SHARE on the executor's row until the transaction ends, so a revocation (a
 -- key update) waits for every write that was let through, and no write commits after it. The conditions stand in the locking query
 -- itself: a stale executor takes no lock at all, so however busy it is, it cannot hold its revocation off.
+-- PostgreSQL prepares each expression here again in each transaction, so a write that is let through meets few, and timeline() is written out.
 create or replace function workflow_coordination.guard_write() returns trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
-    claimed text := current_setting('kesita.executor_id', true);
-    own uuid;
+    -- A regular expression would be a seventh of the guard's cost. What has this shape and is no ID is refused by the cast.
+    own constant uuid := case when current_setting('kesita.executor_id', true) like '________-____-____-____-____________'
+                              then current_setting('kesita.executor_id')::uuid end;
     until timestamptz;
     bound_ms bigint;
-    granted text;
     conflict text;
 begin
-    -- A regular expression would be a seventh of the guard's cost. What has this shape and is no ID is refused by the cast.
-    if claimed like '________-____-____-____-____________' then
-        own := claimed::uuid;
-    end if;
-    if current_setting('transaction_isolation') in ('repeatable read', 'serializable') then
+    if current_setting('transaction_isolation') = 'read committed' then
+        select e.expires_at, e.transaction_ms into until, bound_ms from workflow_coordination.executor e
+         where e.executor_id = own and e.worker_login = session_user
+           and e.state = 'active' and e.expires_at > clock_timestamp()
+           and starts_with(pg_walfile_name(pg_current_wal_lsn()), e.timeline) is not false
+           for key share;
+    else
         -- Only a change of state can raise 40001 at this row. Without the translation the caller would take a
         -- revocation for queue contention and try again. Conflicts between serializable transactions carry a detail
         -- and stay what they are.
         begin
-            select e.expires_at, e.transaction_ms, e.timeline into until, bound_ms, granted from workflow_coordination.executor e
+            select e.expires_at, e.transaction_ms into until, bound_ms from workflow_coordination.executor e
              where e.executor_id = own and e.worker_login = session_user
                and e.state = 'active' and e.expires_at > clock_timestamp()
+               and starts_with(pg_walfile_name(pg_current_wal_lsn()), e.timeline) is not false
                for key share;
         exception when serialization_failure then
             get stacked diagnostics conflict = pg_exception_detail;
             if conflict <> '' then
                 raise;
             end if;
-            raise exception 'write refused: lease of executor % was revoked', claimed using errcode = 'KF002';
+            raise exception 'write refused: lease of executor % was revoked', own using errcode = 'KF002';
         end;
-    else
-        select e.expires_at, e.transaction_ms, e.timeline into until, bound_ms, granted from workflow_coordination.executor e
-         where e.executor_id = own and e.worker_login = session_user
-           and e.state = 'active' and e.expires_at > clock_timestamp()
-           for key share;
-    end if;
-    if until is null then
-        -- Only now does it matter who this is.
-        -- A registered executor is guarded even when its login was renamed or taken off the list under it.
-        if not exists (select from workflow_coordination.worker_login w where w.login = session_user)
-           and (own is null or not exists (select from workflow_coordination.executor e where e.executor_id = own)) then
-            return null;
-        end if;
-        if own is null then
-            raise exception 'write refused: session of worker login % carries no executor identity', session_user
-                using errcode = 'KF003', hint = 'connect directly, not through a connection pooler; use Runtime.OpenPool';
-        end if;
-        perform workflow_coordination.refuse(own);
-    end if;
-    -- timeline(), in place: a call of it would cost as much as all the rest.
-    if granted <> left(pg_walfile_name(pg_current_wal_lsn()), 8) then
-        raise exception 'write refused: lease of executor % was granted before a promotion or a restore', claimed using errcode = 'KF002';
     end if;
     -- The lock may have been waited for: time is read again behind it.
-    if until <= clock_timestamp() then
-        raise exception 'write refused: lease of executor % expired', claimed using errcode = 'KF001';
+    if until > clock_timestamp() then
+        if clock_timestamp() - transaction_timestamp() > bound_ms * interval '1 ms' then
+            raise exception 'write refused: transaction of executor % is older than % ms', own, bound_ms using errcode = 'KF004';
+        end if;
+        return null;
     end if;
-    if clock_timestamp() - transaction_timestamp() > bound_ms * interval '1 ms' then
-        raise exception 'write refused: transaction of executor % is older than % ms', claimed, bound_ms using errcode = 'KF004';
+    -- Only now does it matter who this is.
+    -- A registered executor is guarded even when its login was renamed or taken off the list under it.
+    if not exists (select from workflow_coordination.worker_login w where w.login = session_user)
+       and (own is null or not exists (select from workflow_coordination.executor e where e.executor_id = own)) then
+        return null;
     end if;
-    return null;
+    perform workflow_coordination.refuse(own);
 end
 $$;
 
@@ -88,10 +76,15 @@ declare
 begin
     select * into held from workflow_coordination.executor e
      where e.executor_id = p_executor and e.worker_login = session_user;
-    if held.executor_id is null then
+    if p_executor is null then
+        raise exception 'write refused: session of worker login % carries no executor identity', session_user
+            using errcode = 'KF003', hint = 'connect directly, not through a connection pooler; use Runtime.OpenPool';
+    elsif held.executor_id is null then
         raise exception 'write refused: executor % is not registered', p_executor using errcode = 'KF003';
     elsif held.state <> 'active' then
         raise exception 'write refused: lease of executor % was %', p_executor, held.state using errcode = 'KF002';
+    elsif held.expires_at > clock_timestamp() and held.timeline <> workflow_coordination.timeline() then
+        raise exception 'write refused: lease of executor % was granted before a promotion or a restore', p_executor using errcode = 'KF002';
     end if;
     raise exception 'write refused: lease of executor % expired', p_executor using errcode = 'KF001';
 end
@@ -114,15 +107,17 @@ $$;
 
 -- spare_empty_updates: for a table that gets many updates which find no row; the guard's lock would make each of them a commit to disk.
 -- An update that names p_key or p_state stays guarded as a statement. Any other leaves p_state as it is, and is guarded for each row.
+-- The two may be the same column.
 create or replace function workflow_coordination.spare_empty_updates(p_table regclass, p_key name, p_state name) returns void
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 begin
     if exists (select from pg_trigger t where t.tgrelid = p_table and t.tgname = 'workflow_lease_guard' and t.tgattr = ''::int2vector) then
-        execute format('create or replace trigger workflow_lease_guard before insert or delete or truncate or update of %2$I, %3$I on %1$s'
+        execute format('create or replace trigger workflow_lease_guard before insert or delete or truncate or update of %2$s on %1$s'
             ' for each statement execute function workflow_coordination.guard_write();'
             'create or replace trigger workflow_row_guard after update on %1$s'
             ' for each row when (old.%3$I is not distinct from new.%3$I) execute function workflow_coordination.guard_write();'
-            'alter table %1$s enable always trigger workflow_lease_guard, enable always trigger workflow_row_guard', p_table, p_key, p_state);
+            'alter table %1$s enable always trigger workflow_lease_guard, enable always trigger workflow_row_guard',
+            p_table, concat_ws(', ', quote_ident(p_key), quote_ident(nullif(p_state, p_key))), p_state);
     end if;
 end
 $$;

@@ -71,19 +71,16 @@ create or replace function workflow_coordination.check_lease(p_executor uuid) re
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
     until timestamptz;
-    granted text;
 begin
     if pg_is_in_recovery() then
         raise exception 'lease of executor % cannot be confirmed on a standby', p_executor using errcode = 'read_only_sql_transaction';
     end if;
-    select e.expires_at, e.timeline into until, granted from workflow_coordination.executor e
+    select e.expires_at into until from workflow_coordination.executor e
      where e.executor_id = p_executor and e.worker_login = session_user
-       and e.state = 'active' and e.expires_at > clock_timestamp();
+       and e.state = 'active' and e.expires_at > clock_timestamp()
+       and starts_with(pg_walfile_name(pg_current_wal_lsn()), e.timeline) is not false; -- as in guard_write()
     if until is null then
         perform workflow_coordination.refuse(p_executor);
-    end if;
-    if granted <> left(pg_walfile_name(pg_current_wal_lsn()), 8) then -- timeline(), as in guard_write()
-        raise exception 'lease of executor % was granted before a promotion or a restore', p_executor using errcode = 'KF002';
     end if;
     return greatest(0, floor(extract(epoch from until - clock_timestamp()) * 1000))::bigint;
 end
