@@ -136,7 +136,7 @@ func (r *Runtime) openSDK(ctx context.Context) error {
 		return fmt.Errorf("open journal pool: %w", err)
 	}
 	r.host = workflow.NewHost(workflow.HostConfig{
-		Store: r.store(r.sdkPool), Timing: r.config.Timing, Log: r.log, CheckLease: r.lease.CheckShared, Trip: r.dog.Trip, Blame: r.lease.Blame,
+		Store: r.store(&journal.Batching{Pool: r.sdkPool}), Timing: r.config.Timing, Log: r.log, CheckLease: r.lease.CheckShared, Trip: r.dog.Trip, Blame: r.lease.Blame,
 		Failed: r.journal.NoteFailure,
 	})
 	r.sdk, err = dbos.NewContext(r.host.Bind(context.WithoutCancel(ctx)), dbos.Config{

@@ -105,8 +105,16 @@ func moment(ms *int64) time.Time {
 // do runs a query that returns why it did nothing, or the empty text.
 func do(ctx context.Context, db Connection, query string, args ...any) error {
 	var why string
-	if err := db.QueryRow(ctx, queries.Get(query), args...).Scan(&why); err != nil || why == "" {
+	if err := db.QueryRow(ctx, queries.Get(query), args...).Scan(&why); err != nil {
 		return err
+	}
+	return refusal(why)
+}
+
+// refusal is the error for what a function answered; nil for the empty text.
+func refusal(why string) error {
+	if why == "" {
+		return nil
 	}
 	known := map[string]error{"unknown": ErrNotFound, "ended": ErrEnded, "taken": ErrTaken, "recorded": ErrRecorded}
 	return cmp.Or(known[why], ErrRequest)

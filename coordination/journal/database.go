@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -11,6 +12,8 @@ import (
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/kesita/platform/coordination/pgerr"
 )
 
 // Pool is a pool whose sessions may write the journal.
@@ -49,39 +52,68 @@ func (d Database) Holds(ctx context.Context, id string) error {
 
 // Checkpoint implements Store.
 func (d Database) Checkpoint(ctx context.Context, id string, step int, r Record) error {
+	return do(ctx, d.Pool, "record", d.recording(id, step, r, false)...)
+}
+
+// recording returns the arguments of record_step().
+func (d Database) recording(id string, step int, r Record, commits bool) []any {
 	output, failure := r.Encode()
-	return do(ctx, d.Pool, "record", d.Executor, d.Application, id, step, r.Name, output, failure, r.Took.Milliseconds())
+	return []any{d.Executor, d.Application, id, step, r.Name, output, failure, r.Took.Milliseconds(), commits}
 }
 
 // Transact implements Store.
 func (d Database) Transact(ctx context.Context, fn func(Tx) error) error {
-	return pgx.BeginFunc(ctx, d.Pool, func(tx pgx.Tx) error { return fn(transaction{d, tx}) })
+	tx, err := d.Pool.Begin(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = tx.Rollback(ctx) }() // when it fails, the session is closed
+	t := &transaction{of: d, tx: tx}
+	if err := fn(t); err != nil {
+		return err
+	}
+	if !t.ended {
+		return tx.Commit(ctx)
+	}
+	// pgx does not know of the commit. With a context that has ended it closes tx and sends nothing.
+	over, cancel := context.WithCancel(ctx)
+	cancel()
+	_ = tx.Commit(over)
+	return t.commitErr
 }
 
 // transaction implements Tx.
 type transaction struct {
 	of Database
 	tx pgx.Tx
+	// ended says that Record has sent the commit, commitErr how that went.
+	ended     bool
+	commitErr error
 }
 
-func (t transaction) SQL() pgx.Tx { return t.tx }
+func (t *transaction) SQL() pgx.Tx { return t.tx }
 
-func (t transaction) Record(ctx context.Context, id string, step int, r Record) error {
-	inside := t.of
-	inside.Pool = t.tx
-	return inside.Checkpoint(ctx, id, step, r)
+// Record sends checkpoint and commit together. That saves a round trip, and a worker cannot freeze between the two.
+func (t *transaction) Record(ctx context.Context, id string, step int, r Record) error {
+	var both pgx.Batch
+	both.Queue(queries.Get("record"), t.of.recording(id, step, r, true)...)
+	both.Queue(queries.Get("commit"))
+	answers := t.tx.SendBatch(ctx, &both)
+	_, err := answers.Exec()
+	t.ended, t.commitErr = err == nil, answers.Close()
+	return cmp.Or(refusal(pgerr.Unrecorded(err)), err)
 }
 
-func (t transaction) Suspend(ctx context.Context, id string, w Wait) error {
+func (t *transaction) Suspend(ctx context.Context, id string, w Wait) error {
 	until := pgtype.Timestamptz{Time: w.Until, Valid: !w.Until.IsZero()}
 	return do(ctx, t.tx, "suspend", t.of.Executor, id, w.Step, w.Name, w.Kind, w.Subject, w.Topic, until)
 }
 
-func (t transaction) Take(ctx context.Context, w Wait) (*Answer, error) {
+func (t *transaction) Take(ctx context.Context, w Wait) (*Answer, error) {
 	return scanAnswer(t.tx.QueryRow(ctx, queries.Get("take"), w.Kind, w.Subject, w.Topic, w.Step))
 }
 
-func (t transaction) Start(ctx context.Context, r Request, now time.Time, parent string) error {
+func (t *transaction) Start(ctx context.Context, r Request, now time.Time, parent string) error {
 	input, err := r.Encode()
 	if err != nil {
 		return err
@@ -93,11 +125,11 @@ func (t transaction) Start(ctx context.Context, r Request, now time.Time, parent
 	return err
 }
 
-func (t transaction) Send(ctx context.Context, id, topic string, message any) error {
+func (t *transaction) Send(ctx context.Context, id, topic string, message any) error {
 	return Send(ctx, t.tx, id, topic, message)
 }
 
-func (t transaction) SetEvent(ctx context.Context, id, key string, value any) error {
+func (t *transaction) SetEvent(ctx context.Context, id, key string, value any) error {
 	text, err := Encode(value, key)
 	if err != nil {
 		return err
@@ -105,11 +137,11 @@ func (t transaction) SetEvent(ctx context.Context, id, key string, value any) er
 	return do(ctx, t.tx, "set_event", id, key, string(text))
 }
 
-func (t transaction) Cancel(ctx context.Context, id string) error {
+func (t *transaction) Cancel(ctx context.Context, id string) error {
 	return CancelAtCommit(ctx, t.tx, id)
 }
 
-func (t transaction) Pass(ctx context.Context, schedule string, now time.Time) (before time.Time, err error) {
+func (t *transaction) Pass(ctx context.Context, schedule string, now time.Time) (before time.Time, err error) {
 	err = t.tx.QueryRow(ctx, queries.Get("pass"), schedule, now).Scan(&before)
 	return before, err
 }

@@ -115,6 +115,12 @@ func Locked(err error) bool {
 	return found && pg.Code == "55P03"
 }
 
+// RolledBack reports whether err is the server's word that the transaction failed. After any other error it may have committed.
+func RolledBack(err error) bool {
+	pg, found := errors.AsType[*pgconn.PgError](err)
+	return found && pg.SeverityUnlocalized == "ERROR" && ofState(pg) != Outage
+}
+
 // Infrastructure reports whether err says something about the platform and nothing about the caller's business.
 func Infrastructure(err error) bool {
 	switch Of(err) {
@@ -129,6 +135,14 @@ func Infrastructure(err error) bool {
 // has the same states and is no write.
 func RefusedWrite(pg *pgconn.PgError) bool {
 	return strings.HasPrefix(pg.Code, "KF") && strings.Contains(pg.Where, "guard_write()")
+}
+
+// Unrecorded returns why record_step() wrote no checkpoint, or the empty text for any other error.
+func Unrecorded(err error) (why string) {
+	if pg, found := errors.AsType[*pgconn.PgError](err); found && pg.Code == "KF009" {
+		return pg.Message
+	}
+	return ""
 }
 
 func ofState(pg *pgconn.PgError) Class {

@@ -32,6 +32,12 @@ const (
 	Vanished = time.Second
 )
 
+// IdleConnection is how long a pool keeps a connection that nobody uses; it looks for those once a minute. It does not scale.
+const IdleConnection = 30 * time.Second
+
+// Batch is how long a checkpoint waits for that of another workflow before it goes by itself. It does not scale.
+const Batch = 10 * time.Millisecond
+
 // RoundTrip is about the least time that a question to the database takes. An answer that is younger is as good as a new one.
 const RoundTrip = 100 * time.Microsecond
 
@@ -275,9 +281,9 @@ func (t Timing) Blind() time.Duration {
 	return t.Watchdog + t.ForcedExit
 }
 
-// ProbePoll is the polling interval of the private queue, where nobody waits. Production 3 s.
+// ProbePoll is the polling interval of the private queue, where nobody waits. Production 5 s.
 func (t Timing) ProbePoll() time.Duration {
-	return max(t.QueuePoll, min(t.Probe, t.Watchdog-t.Probe)/5)
+	return max(t.QueuePoll, min(t.Probe, t.Watchdog-t.Probe)/3)
 }
 
 // CheckShared is for how long after it was sent one check of the lease answers for all steps that begin. Production 50 ms.

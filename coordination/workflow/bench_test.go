@@ -69,7 +69,7 @@ func set(t *testing.T, d *fixture.Database, with timing.Timing) *bench {
 	b.pool = pool()
 	b.host = workflow.NewHost(workflow.HostConfig{
 		Blame:  func(string) {},
-		Store:  journal.Database{Pool: b.pool, Application: fixture.Application, Version: fixture.Version, Executor: b.executor},
+		Store:  journal.Database{Pool: &journal.Batching{Pool: b.pool}, Application: fixture.Application, Version: fixture.Version, Executor: b.executor},
 		Timing: with, Log: event.New(nil), CheckLease: b.check, Trip: b.trip,
 	})
 	var err error

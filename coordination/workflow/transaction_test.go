@@ -3,6 +3,7 @@ package workflow_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"sync/atomic"
 	"testing"
@@ -106,6 +107,42 @@ func TestATransactionThatFailsLeavesOnlyItsError(t *testing.T) {
 	s.await(t, "SUCCESS", "good")
 	require.Equal(t, "good good good/next good/next", s.Text(t, `select concat_ws(' ', (select id from shop.orders), (select workflow_uuid from dbos.workflow_events),
 		(select workflow_id from workflow_coordination.message), (select workflow_uuid from dbos.workflow_status where queue_name = 'unserved'))`))
+}
+
+// Checkpoint and commit are sent together, and only the checkpoint is the platform's business.
+func TestACommitThatTheServicesOwnConstraintRefusesFailsTheStep(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.Exec(t, `alter table shop.orders add constraint one_amount unique (amount) initially deferred`)
+	s.work(t, book(nil))
+	s.submit(t, "first")
+	s.await(t, "SUCCESS", "first")
+	s.submit(t, "second")
+	s.await(t, "ERROR", "second")
+	require.ErrorContains(t, s.client.Result(t.Context(), s.api, "second", nil), "one_amount")
+	require.Empty(t, s.Order(t, "second"))
+}
+
+func TestATransactionEndsWithItsStepAndItsSessionIsUsedAgain(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.work(t, func(ctx workflow.Context, _ string) (string, error) {
+		sessions := map[uint32]bool{}
+		for range 5 {
+			var kept pgx.Tx
+			session, err := workflow.RunTransaction(ctx, "look", func(_ context.Context, tx pgx.Tx) (uint32, error) {
+				kept = tx
+				return tx.Conn().PgConn().PID(), nil
+			})
+			if _, late := kept.Exec(ctx, `select 1`); err != nil || !errors.Is(late, pgx.ErrTxClosed) {
+				return fmt.Sprint(err, late), nil
+			}
+			sessions[session] = true
+		}
+		return fmt.Sprint(len(sessions), " session"), nil
+	})
+	s.submit(t, "a")
+	require.Equal(t, "1 session", s.result(t, "a"))
 }
 
 func TestACancelledWorkflowCommitsNothingAndTriesNoStepAgain(t *testing.T) {

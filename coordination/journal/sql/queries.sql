@@ -31,6 +31,16 @@ select outcome, coalesce(cause, ''), reenqueued, held, quarantined, last_chance,
 -- name: return_set_aside
 select held, parked from workflow_coordination.return_set_aside($1, $2, $3, $4)
 
+-- name: collect_probe
+with done as (
+    delete from dbos.workflow_status where workflow_uuid = $1 and status = 'SUCCESS' returning workflow_uuid
+), input as (
+    delete from dbos.workflow_input where workflow_uuid = (table done)
+), output as (
+    delete from dbos.workflow_output where workflow_uuid = (table done)
+)
+select exists (table done)
+
 -- name: remove_probe
 select workflow_coordination.remove_probe($1)
 
@@ -47,7 +57,7 @@ select queue, backlog, more, capacity, poll from workflow_coordination.observe_q
 select workflow_coordination.limit_queues($1, $2, $3, $4)
 
 -- name: adopt_exhausted
-select workflow_coordination.adopt_exhausted($1)
+select workflow_coordination.adopt_exhausted($1), exists (select from workflow_coordination.set_aside where signalled_at is null or settled_at is null)
 
 -- name: take_unsignalled
 select workflow_id, workflow_name, attempts, reason, lost_executor from workflow_coordination.take_unsignalled($1)
@@ -86,7 +96,14 @@ select workflow_coordination.read_events($1)
 select * from workflow_coordination.read_past($1, $2)
 
 -- name: record
-select workflow_coordination.record_step($1, $2, $3, $4, $5, $6, $7, $8)
+select workflow_coordination.record_step($1, $2, $3, $4, $5, $6, $7, $8, $9)
+
+-- name: limit_lock_wait
+-- In milliseconds, for this transaction.
+select set_config('lock_timeout', $1::integer::text, true)
+
+-- name: commit
+commit
 
 -- name: holds
 select case when (select status = 'PENDING' and executor_id = $1 from dbos.workflow_status where workflow_uuid = $2) then '' else 'taken' end
@@ -99,6 +116,9 @@ select * from workflow_coordination.take_answer($1, $2, $3, $4)
 
 -- name: set_event
 select workflow_coordination.set_event($1, $2, $3)
+
+-- name: outlook
+select array(select p from workflow_coordination.look_at_peers($1) p), workflow_coordination.next_due(), clock_timestamp()
 
 -- name: attend
 select workflow_coordination.attend_notices($1, $2), workflow_coordination.wake_sleepers($1, $2), clock_timestamp()

@@ -20,27 +20,37 @@ begin
 end
 $$;
 
+drop function if exists workflow_coordination.record_step(text, text, text, integer, text, text, text, bigint);
+
 -- record_step: writes a checkpoint as the SDK does, and returns ''. Or it writes nothing and returns taken when the executor does not have the
--- workflow, recorded when the step has a checkpoint. Locks: the own lease, then the workflow's row.
--- "is true" keeps the planner from the index of pending work.
+-- workflow, recorded when the step has a checkpoint. With p_commits the caller has sent its COMMIT already, so these two are raised, as KF009.
+-- Locks: the own lease, then the workflow's row. "is true" keeps the planner from the index of pending work.
 create or replace function workflow_coordination.record_step(p_executor text, p_application text, p_workflow text, p_step integer, p_name text,
-    p_output text, p_error text, p_took_ms bigint default 0) returns text
+    p_output text, p_error text, p_took_ms bigint default 0, p_commits boolean default false) returns text
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 declare
     now_ms constant bigint := floor(date_part('epoch', clock_timestamp()) * 1000);
+    waited boolean;
+    refusal text;
 begin
     insert into dbos.operation_outputs (workflow_uuid, function_id, function_name, output, error, serialization, application_name,
                                         started_at_epoch_ms, completed_at_epoch_ms)
     select p_workflow, p_step, p_name, p_output, nullif(p_error, ''), 'DBOS_JSON', p_application, now_ms - p_took_ms, now_ms
       from dbos.workflow_status w where w.workflow_uuid = p_workflow and (w.status = 'PENDING' and w.executor_id = p_executor) is true
        for no key update
-    on conflict do nothing;
-    if not found then
-        return case when workflow_coordination.lock_claim(p_executor, p_workflow) then 'recorded' else 'taken' end;
-    elsif exists (select from workflow_coordination.wait a where a.workflow_id = p_workflow) then
+    on conflict do nothing
+    returning exists (select from workflow_coordination.wait a where a.workflow_id = p_workflow) into waited;
+    if not waited then
+        return '';
+    elsif waited then
         delete from workflow_coordination.wait a where a.workflow_id = p_workflow;
+        return '';
     end if;
-    return '';
+    refusal := case when workflow_coordination.lock_claim(p_executor, p_workflow) then 'recorded' else 'taken' end;
+    if p_commits then
+        raise exception using message = refusal, errcode = 'KF009';
+    end if;
+    return refusal;
 end
 $$;
 
