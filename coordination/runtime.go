@@ -206,7 +206,7 @@ func (r *Runtime) Launch(ctx context.Context) error {
 		return err
 	}
 	probe, err := monitor.NewProbe(monitor.ProbeConfig{
-		SDK: r.sdk, Queue: r.journal.ProbeQueue(), Version: r.config.Version, Timing: r.config.Timing, Log: r.log,
+		SDK: r.sdk, Queue: r.journal.ProbeQueue(), Collect: r.journal.CollectProbe, Version: r.config.Version, Timing: r.config.Timing, Log: r.log,
 		Probed: func(began time.Time) { r.dog.Progress(partProbe, began) },
 	})
 	if err != nil {
@@ -254,14 +254,14 @@ func (r *Runtime) startServices(ctx context.Context, probe *monitor.Probe, limit
 	}
 	r.dog.Watch(partScan, event.ScanStalled)
 	r.dog.Watch(partProbe, event.ProbeStalled)
-	scan := recovery.NewLostWorkers(lost)
+	scan, waking := recovery.NewLostWorkers(lost), r.newWaking()
 	r.services = loop.Group{
 		scan,
-		r.lease.NewPeers(lease.PeersConfig{Ended: scan.Wake, Vanished: scan.TakeVanished, MayVanish: !r.config.NoEarlyTakeover}),
+		r.lease.NewPeers(lease.PeersConfig{Look: waking.look, Ended: scan.Wake, Vanished: scan.TakeVanished, MayVanish: !r.config.NoEarlyTakeover}),
 		recovery.NewClaims(lost),
 		recovery.NewQuarantine(lost),
 		recovery.NewRetention(lost),
-		r.waking(),
+		waking,
 		probe,
 		monitor.NewQueues(watch),
 		monitor.NewStuckWork(watch),
@@ -270,28 +270,6 @@ func (r *Runtime) startServices(ctx context.Context, probe *monitor.Probe, limit
 		loop.New(loop.Every(r.config.Timing.Summary), r.summarise),
 	}
 	r.services.Start(ctx)
-}
-
-// waking does what is due: the ends of sleeps, wake-ups that their commit missed, deadlines and schedules. It looks once in a polling
-// interval, and when a sleep ends.
-func (r *Runtime) waking() *loop.Loop {
-	const mostLooks = 20 // in one interval, however many sleeps end
-	poll := r.config.Timing.QueuePoll
-	var period time.Duration
-	look := func(ctx context.Context) error {
-		period = poll
-		began := time.Now()
-		now, next, err := r.journal.Attend(ctx)
-		if err != nil {
-			return err
-		}
-		if next != nil && next.Sub(now) < poll {
-			period = min(poll, time.Since(began)+max(next.Sub(now), poll/mostLooks))
-		}
-		_, err = r.host.Tick(ctx, now)
-		return err
-	}
-	return loop.New(func() time.Duration { return period }, loop.Lasting(r.log, "waking", r.config.Timing.Blind(), look))
 }
 
 // summarise writes the line that counts the live workers, and whose absence raises an alert.

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/pgerr"
 )
 
@@ -144,6 +145,22 @@ func (t *transaction) Cancel(ctx context.Context, id string) error {
 func (t *transaction) Pass(ctx context.Context, schedule string, now time.Time) (before time.Time, err error) {
 	err = t.tx.QueryRow(ctx, queries.Get("pass"), schedule, now).Scan(&before)
 	return before, err
+}
+
+// Outlook is what one look of a worker sees.
+type Outlook struct {
+	Peers []lease.Peer
+	// Due is when Attend will have something to do; nil: nothing waits for a time. Now is the database's time.
+	Due *time.Time
+	Now time.Time
+}
+
+// Outlook asks in one statement for all that an idle worker must know within a second.
+func (j *Journal) Outlook(ctx context.Context, session Connection) (o Outlook, err error) {
+	if err := session.QueryRow(ctx, queries.Get("outlook"), j.executor).Scan(&o.Peers, &o.Due, &o.Now); err != nil {
+		return o, fmt.Errorf("look at peers: %w", err)
+	}
+	return o, nil
 }
 
 // Attend wakes the workflows that no commit could wake (sql/wait.sql). It returns the database's time, and when the next sleep,

@@ -18,12 +18,12 @@ type Exhausted struct {
 	LostExecutor             uuid.UUID
 }
 
-// Adopt takes over workflows that the SDK itself gave up, and returns how many.
-func (j *Journal) Adopt(ctx context.Context) (adopted int, err error) {
-	if err := j.control.QueryRow(ctx, queries.Get("adopt_exhausted"), j.executor).Scan(&adopted); err != nil {
-		return 0, fmt.Errorf("adopt exhausted workflows: %w", err)
+// Adopt takes over workflows that the SDK itself gave up, and returns how many. Unless open is true, Signal and Settle have nothing to do.
+func (j *Journal) Adopt(ctx context.Context) (adopted int, open bool, err error) {
+	if err := j.control.QueryRow(ctx, queries.Get("adopt_exhausted"), j.executor).Scan(&adopted, &open); err != nil {
+		return 0, false, fmt.Errorf("adopt exhausted workflows: %w", err)
 	}
-	return adopted, nil
+	return adopted, open || adopted > 0, nil
 }
 
 // Signal calls tell once for each workflow that was never signalled, and then marks them. If the process dies in between, another one

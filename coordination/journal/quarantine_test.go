@@ -212,7 +212,7 @@ func adoptedOnce(t *testing.T, c *crowd) {
 	c.exec(t, `insert into workflow_coordination.takeover (workflow_id, lost_executor, cause, action, queue_name, attempts, checkpoints)
 		values ($1, $2, 'expired', 'reenqueued', 'orders', 4, 0)`, c.name("moved"), lost)
 	for _, want := range []int{2, 0} {
-		adopted, err := own.Adopt(t.Context())
+		adopted, _, err := own.Adopt(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, want, adopted)
 	}
@@ -245,7 +245,7 @@ func endedExecutorTouchesNothing(t *testing.T, c *crowd) {
 	for _, state := range []string{"expired", "revoked", "released"} {
 		id := c.executor(t, state)
 		own := journal.Open(c.pool(t, id), id)
-		_, err := own.Adopt(t.Context())
+		_, _, err := own.Adopt(t.Context())
 		require.Equal(t, pgerr.Fenced, pgerr.Of(err), state)
 		_, err = own.Signal(t.Context(), ignore)
 		require.Equal(t, pgerr.Fenced, pgerr.Of(err), state)

@@ -91,6 +91,14 @@ func (j *Journal) ReturnSetAside(ctx context.Context, t timing.Timing) (held, pa
 // ProbeQueue is the name of the executor's private queue, and the ID of its one probe workflow.
 func (j *Journal) ProbeQueue() string { return "kesita-probe-" + j.executor.String() }
 
+// CollectProbe deletes the records of the own probe if it has succeeded, and reports whether it has.
+func (j *Journal) CollectProbe(ctx context.Context) (succeeded bool, err error) {
+	if err := j.control.QueryRow(ctx, queries.Get("collect_probe"), j.ProbeQueue()).Scan(&succeeded); err != nil {
+		return false, fmt.Errorf("delete probe: %w", err)
+	}
+	return succeeded, nil
+}
+
 // RemoveProbe deletes the own private queue and the records of its probe.
 func (j *Journal) RemoveProbe(ctx context.Context) error {
 	var removed int

@@ -97,6 +97,7 @@ func (id Identity) PoolConfig(url string, maxConns int32) (*pgxpool.Config, erro
 	}
 	config.MaxConns = maxConns
 	config.MinConns = 0
+	config.MaxConnIdleTime = timing.IdleConnection
 	return config, nil
 }
 

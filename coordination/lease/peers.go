@@ -15,6 +15,8 @@ import (
 
 // PeersConfig says what to do about peers.
 type PeersConfig struct {
+	// Look calls look_at_peers() on the session. What else it asks in that statement costs no round trip.
+	Look func(ctx context.Context, session *pgx.Conn) ([]Peer, error)
 	// Ended is called when the lease of a peer expired, was released or revoked.
 	Ended func()
 	// Vanished is called when a peer that holds a lease has had no session for timing.Vanished.
@@ -100,18 +102,17 @@ func (p *Peers) watch(ctx context.Context) error {
 	}
 }
 
-// peer is one row of look_at_peers().
-type peer struct {
+// Peer is one row of look_at_peers().
+type Peer struct {
 	ID        uuid.UUID
 	Left      time.Duration
 	Connected bool
 }
 
-func (p *Peers) look(ctx context.Context, conn *pgx.Conn) ([]peer, error) {
+func (p *Peers) look(ctx context.Context, conn *pgx.Conn) ([]Peer, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.lease.config.Timing.Statement)
 	defer cancel()
-	rows, _ := conn.Query(ctx, queries.Get("look"), p.lease.config.Owner.ExecutorID) // CollectRows returns the error
-	peers, err := pgx.CollectRows(rows, pgx.RowToStructByPos[peer])
+	peers, err := p.config.Look(ctx, conn)
 	if err == nil {
 		p.away.Store(false)
 	}
@@ -131,7 +132,7 @@ func (p *Peers) allowEarlyEnd(ctx context.Context) {
 }
 
 // awaitChange returns when the next look is due. Any login may notify, so all notifications of a moment cause one look.
-func awaitChange(ctx context.Context, conn *pgx.Conn, peers []peer) {
+func awaitChange(ctx context.Context, conn *pgx.Conn, peers []Peer) {
 	wait := timing.Look
 	for _, one := range peers {
 		wait = min(wait, one.Left)
@@ -158,7 +159,7 @@ type sighting struct {
 
 // add takes one look. It reports whether a lease has ended since the last, and which peer has vanished. Peers that lose their sessions
 // together are left to their leases: the cause is more likely the network.
-func (s *sightings) add(peers []peer, now time.Time) (ended bool, vanished uuid.UUID) {
+func (s *sightings) add(peers []Peer, now time.Time) (ended bool, vanished uuid.UUID) {
 	before, after := *s, sightings{}
 	var missing []uuid.UUID
 	for _, p := range peers {

@@ -29,9 +29,9 @@ func TestWhoHasVanished(t *testing.T) {
 			var seen sightings
 			var got []byte
 			for i, look := range c.looks {
-				var peers []peer
+				var peers []Peer
 				for _, letter := range []byte(look) {
-					peers = append(peers, peer{ID: uuid.UUID{letter | ' '}, Connected: letter < 'a'})
+					peers = append(peers, Peer{ID: uuid.UUID{letter | ' '}, Connected: letter < 'a'})
 				}
 				ended, vanished := seen.add(peers, time.Unix(0, 0).Add(time.Duration(i)*timing.Look))
 				if got = append(got, max('.', vanished[0])); ended {

@@ -5,6 +5,7 @@ package loop
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -43,6 +44,16 @@ func New(every func() time.Duration, once func(context.Context)) *Loop {
 // Every is a fixed period for New.
 func Every(period time.Duration) func() time.Duration {
 	return func() time.Duration { return period }
+}
+
+// Spread is Every with a first period that is up to a tenth shorter, at random. Loops that start together then do not meet at each turn, and
+// share one connection.
+func Spread(period time.Duration) func() time.Duration {
+	next := period - rand.N(period/10+1)
+	return func() (this time.Duration) {
+		this, next = next, period
+		return this
+	}
 }
 
 // Start implements Service.

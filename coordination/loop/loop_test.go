@@ -56,6 +56,19 @@ func TestACallLongerThanThePeriodIsFollowedAtOnce(t *testing.T) {
 	})
 }
 
+func TestLoopsThatStartTogetherAreSpreadAndNeverLate(t *testing.T) {
+	t.Parallel()
+	firsts := map[time.Duration]bool{}
+	for range 100 {
+		every := loop.Spread(10 * time.Second)
+		first := every()
+		require.InDelta(t, 9.5, first.Seconds(), 0.5)
+		require.Equal(t, []time.Duration{10 * time.Second, 10 * time.Second}, []time.Duration{every(), every()})
+		firsts[first] = true
+	}
+	require.Greater(t, len(firsts), 90)
+}
+
 func TestAPeriodMayChangeFromCallToCall(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -1,8 +1,8 @@
 package monitor
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -10,6 +10,7 @@ import (
 
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/loop"
+	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/coordination/timing"
 )
 
@@ -19,7 +20,9 @@ const probeWorkflow = "kesita.probe"
 type ProbeConfig struct {
 	SDK dbos.Context
 	// Queue is the private queue's name and the ID of its one workflow.
-	Queue   string
+	Queue string
+	// Collect deletes the records of that workflow if it has succeeded, and reports whether it has.
+	Collect func(ctx context.Context) (succeeded bool, err error)
 	Version string
 	Timing  timing.Timing
 	Log     *event.Log
@@ -33,15 +36,17 @@ type ProbeConfig struct {
 type Probe struct {
 	*loop.Loop
 	config ProbeConfig
+	// ran says that the workflow has run, so its result will be there in a moment.
+	ran chan struct{}
 }
 
 // NewProbe registers the workflow and its queue. Call it before the SDK is launched.
 func NewProbe(config ProbeConfig) (*Probe, error) {
-	p := &Probe{config: config}
+	p := &Probe{config: config, ran: make(chan struct{}, 1)}
 	p.Loop = loop.New(loop.Every(config.Timing.Probe), func(ctx context.Context) { _ = p.RunOnce(ctx) })
-	dbos.RegisterWorkflow(config.SDK, probeAnswer, dbos.WithWorkflowName(probeWorkflow), dbos.WithMaxRecoveryAttempts(0))
-	_, err := dbos.RegisterQueue(config.SDK, config.Queue, dbos.WithGlobalConcurrency(1), dbos.WithWorkerConcurrency(1),
-		dbos.WithQueueBasePollingInterval(config.Timing.ProbePoll()))
+	dbos.RegisterWorkflow(config.SDK, p.answer, dbos.WithWorkflowName(probeWorkflow), dbos.WithMaxRecoveryAttempts(0))
+	// No other worker listens to it, so this worker's limit is the queue's, and a poll need not count what runs.
+	_, err := dbos.RegisterQueue(config.SDK, config.Queue, dbos.WithWorkerConcurrency(1), dbos.WithQueueBasePollingInterval(config.Timing.ProbePoll()))
 	if err != nil {
 		return nil, fmt.Errorf("register private queue: %w", err)
 	}
@@ -67,19 +72,35 @@ func (p *Probe) RunOnce(ctx context.Context) error {
 func (p *Probe) roundTrip(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, p.config.Timing.Probe)
 	defer cancel()
-	sdk := dbos.From(p.config.SDK, ctx)
-	handle, err := dbos.Enqueue[string](sdk, p.config.Queue, probeWorkflow, "", dbos.WithEnqueueWorkflowID(p.config.Queue),
+	_, err := dbos.Enqueue[string](dbos.From(p.config.SDK, ctx), p.config.Queue, probeWorkflow, "", dbos.WithEnqueueWorkflowID(p.config.Queue),
 		dbos.WithEnqueueApplicationVersion(p.config.Version))
 	if err != nil {
 		return fmt.Errorf("send probe: %w", err)
 	}
-	if _, err := handle.GetResult(dbos.WithHandleTimeout(p.config.Timing.Probe), dbos.WithHandlePollingInterval(p.config.Timing.QueuePoll)); err != nil {
-		return fmt.Errorf("await probe: %w", err)
+	// The database is asked soon after the workflow has run. One that ran for an earlier call gives no sign, and is found when it is overdue.
+	poll := p.config.Timing.QueuePoll
+	next := time.NewTimer(p.config.Timing.ProbePoll() + poll)
+	defer next.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("await probe: %w", cmp.Or(err, ctx.Err()))
+		case <-p.ran:
+			next.Reset(poll / 4)
+		case <-next.C:
+			var succeeded bool
+			if succeeded, err = p.config.Collect(ctx); succeeded || err != nil && !pgerr.Heals(err) {
+				return err
+			}
+			next.Reset(poll)
+		}
 	}
-	if err := dbos.DeleteWorkflows(sdk, []string{p.config.Queue}); err != nil && !errors.Is(err, dbos.ErrNonExistentWorkflow) {
-		return fmt.Errorf("delete probe: %w", err)
-	}
-	return nil
 }
 
-func probeAnswer(_ dbos.Context, _ string) (string, error) { return "ok", nil }
+func (p *Probe) answer(dbos.Context, string) (string, error) {
+	select {
+	case p.ran <- struct{}{}:
+	default:
+	}
+	return "ok", nil
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/coordination/event"
+	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/monitor"
 	"github.com/kesita/platform/coordination/timing"
@@ -44,7 +45,7 @@ func set(t *testing.T, d *fixture.Database, every time.Duration) *bench {
 	})
 	require.NoError(t, err)
 	b.Probe, err = monitor.NewProbe(monitor.ProbeConfig{
-		SDK: sdk, Queue: b.queue, Version: fixture.Version, Timing: b.timing, Log: event.New(nil),
+		SDK: sdk, Queue: b.queue, Collect: journal.Open(pool, id).CollectProbe, Version: fixture.Version, Timing: b.timing, Log: event.New(nil),
 		Probed: func(began time.Time) { b.probed <- began },
 	})
 	require.NoError(t, err)

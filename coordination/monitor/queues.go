@@ -31,7 +31,7 @@ type wait struct {
 // NewQueues returns a part that is not running yet.
 func NewQueues(config Config) *Queues {
 	q := &Queues{config: config, waits: map[string]wait{}}
-	q.Loop = loop.New(loop.Every(config.Timing.Monitor), loop.Lasting(config.Log, "queue monitor", config.Timing.Blind(), q.RunOnce))
+	q.Loop = loop.New(loop.Spread(config.Timing.Monitor), loop.Lasting(config.Log, "queue monitor", config.Timing.Blind(), q.RunOnce))
 	return q
 }
 

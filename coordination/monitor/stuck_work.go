@@ -53,7 +53,7 @@ func stuckKinds() []stuckKind {
 // NewStuckWork returns a part that is not running yet.
 func NewStuckWork(config Config) *StuckWork {
 	w := &StuckWork{config: config}
-	w.Loop = loop.New(loop.Every(config.Timing.Summary), loop.Lasting(config.Log, "stuck work", config.Timing.Blind(), w.RunOnce))
+	w.Loop = loop.New(loop.Spread(config.Timing.Summary), loop.Lasting(config.Log, "stuck work", config.Timing.Blind(), w.RunOnce))
 	return w
 }
 

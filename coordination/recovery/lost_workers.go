@@ -30,7 +30,7 @@ type LostWorkers struct {
 func NewLostWorkers(config Config) *LostWorkers {
 	l := &LostWorkers{config: config}
 	returnSetAside := loop.Lasting(config.Log, "work set aside", config.Timing.Blind(), l.returnSetAside)
-	l.Loop = loop.New(loop.Every(config.Timing.Scan), func(ctx context.Context) {
+	l.Loop = loop.New(loop.Spread(config.Timing.Scan), func(ctx context.Context) {
 		if l.RunOnce(ctx) == nil {
 			returnSetAside(ctx)
 		}

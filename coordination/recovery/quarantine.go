@@ -27,7 +27,7 @@ func NewQuarantine(config Config) *Quarantine {
 		config.Settle = func(context.Context, string, string) error { return nil }
 	}
 	q := &Quarantine{config: config}
-	q.Loop = loop.New(loop.Every(config.Timing.Scan), loop.Lasting(config.Log, "settler", config.Timing.Blind(), q.RunOnce))
+	q.Loop = loop.New(loop.Spread(config.Timing.Scan), loop.Lasting(config.Log, "settler", config.Timing.Blind(), q.RunOnce))
 	return q
 }
 
@@ -42,7 +42,7 @@ func (q *Quarantine) RunOnce(ctx context.Context) error {
 }
 
 func (q *Quarantine) reportAndSettle(ctx context.Context, began time.Time) error {
-	if _, err := q.config.Journal.Adopt(ctx); err != nil {
+	if _, open, err := q.config.Journal.Adopt(ctx); err != nil || !open {
 		return err
 	}
 	if _, err := q.config.Journal.Signal(ctx, func(e journal.Exhausted) { q.report(ctx, e) }); err != nil {

@@ -29,7 +29,7 @@ type quarantined struct {
 	pauses      []time.Duration
 }
 
-func (p *quarantined) Adopt(context.Context) (int, error) { return 0, p.err }
+func (p *quarantined) Adopt(context.Context) (int, bool, error) { return 0, true, p.err }
 
 func (p *quarantined) Signal(_ context.Context, tell func(journal.Exhausted)) (int, error) {
 	list := p.unreported

@@ -41,7 +41,7 @@ type Journal interface {
 	OwnClaims(ctx context.Context) ([]journal.Claim, error)
 	ReturnClaim(ctx context.Context, c journal.Claim, how journal.Return) (journal.Returned, error)
 
-	Adopt(ctx context.Context) (adopted int, err error)
+	Adopt(ctx context.Context) (adopted int, open bool, err error)
 	Signal(ctx context.Context, tell func(journal.Exhausted)) (signalled int, err error)
 	Settle(ctx context.Context, settle func(ctx context.Context, workflowID, name string) error, retry func(failures int) time.Duration) (journal.Settlement, error)
 

@@ -27,7 +27,7 @@ type Retention struct {
 // NewRetention returns a part that is not running yet.
 func NewRetention(config Config) *Retention {
 	r := &Retention{config: config, limit: batchLimit}
-	r.Loop = loop.New(loop.Every(config.Timing.RetentionEvery), loop.Lasting(config.Log, "retention", config.Timing.Blind(), r.RunOnce))
+	r.Loop = loop.New(loop.Spread(config.Timing.RetentionEvery), loop.Lasting(config.Log, "retention", config.Timing.Blind(), r.RunOnce))
 	return r
 }
 

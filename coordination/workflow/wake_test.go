@@ -1,6 +1,7 @@
 package workflow_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/pgerr"
+	"github.com/kesita/platform/test/harness"
 )
 
 // byHand is a site whose one worker is played by the test, statement by statement.
@@ -104,6 +106,26 @@ func TestASleeperIsEnqueuedAtItsTimeAndNotAtTheNextPoll(t *testing.T) {
 	const woken = ` from dbos.workflow_status where queue_name = 'unserved' and status = 'ENQUEUED' `
 	s.Await(t, "true", `select exists (select`+woken+`group by updated_at / 1000 having count(distinct updated_at) >= 5)`)
 	require.Equal(t, "0", s.Text(t, `select count(*)`+woken+`and updated_at < delay_until_epoch_ms`), "none before its time")
+}
+
+// The look at the peers says whether anything is due. Only a worker ends waiting work at its deadline; the SDK does not.
+func TestAWorkerWithNothingDueAsksForNothingAndWakesWhenSomethingIs(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.poll = time.Second
+	s.Exec(t, `create sequence public.asked;`+strings.Replace(s.Text(t, `select pg_get_functiondef('workflow_coordination.attend_notices'::regproc)`),
+		"\nbegin", "\nbegin perform nextval('public.asked');", 1))
+	s.work(t, receive)
+	const asked = `select last_value from public.asked`
+	harness.Await(t, "three polls passed without a question", func() bool {
+		before := s.Text(t, asked)
+		s.Await(t, "true", `select now() > $1::text::timestamptz`, s.Text(t, `select (now() + interval '3 s')::text`))
+		return s.Text(t, asked) == before
+	})
+	late := job("late")
+	late.Queue, late.Deadline = "unserved", time.Now().Add(time.Second)
+	require.NoError(t, s.client.Submit(t.Context(), s.api, late))
+	s.await(t, "CANCELLED", "late")
 }
 
 func TestAThousandWaitsUseNoAttemptAndNoClaim(t *testing.T) {

@@ -29,6 +29,3 @@ select workflow_coordination.note_phase($1, $2)
 
 -- name: listen
 listen kesita_released
-
--- name: look
-select peer, lease_left, connected from workflow_coordination.look_at_peers($1)

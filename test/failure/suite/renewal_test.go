@@ -23,7 +23,7 @@ func TestDelayedRenewalsKeepTheLeaseAndMissingOnesEndTheWorker(t *testing.T) {
 	peer := harness.Start(t, environment(d))
 	heir := peer.AwaitReady(t)
 
-	// A probe takes some twenty answers, and has to come back in time as well.
+	// A probe takes some fifteen answers, and has to come back in time as well.
 	network.DelayAnswers(pace().LeaseCheck / 16)
 	const renewed = `select (extract(epoch from heartbeat_at - registered_at) * 1000)::bigint from workflow_coordination.executor where executor_id::text = $1`
 	harness.Await(t, "late renewals carried the lease over twice its length", func() bool {
