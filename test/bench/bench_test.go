@@ -23,15 +23,26 @@ const page = "../../docs/performance.md"
 
 func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }
 
-func settings() postgres.Options {
-	return postgres.Options{Settings: map[string]string{
-		"fsync": "on", "synchronous_commit": "on", "shared_buffers": "512MB", "max_wal_size": "4GB", "max_connections": "1000",
-		"shared_preload_libraries": "pg_stat_statements", "pg_stat_statements.track": "none",
+// settings are those of a server that keeps its promises, on a disk: tests keep theirs in memory, where a commit costs nothing.
+func settings(t testing.TB) postgres.Options {
+	disk, err := os.MkdirTemp("/var/tmp", "kesita-bench-")
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, os.RemoveAll(disk)) })
+	return postgres.Options{Dir: disk, Settings: map[string]string{
+		"fsync": "on", "synchronous_commit": "on", "full_page_writes": "on", "checkpoint_timeout": "30min", "max_wal_size": "4GB",
+		"shared_buffers": "512MB", "max_connections": "1000", "shared_preload_libraries": "pg_stat_statements", "pg_stat_statements.track": "none",
 	}}
 }
 
-func newServer(t testing.TB) *postgres.Server {
-	server, err := postgres.Start(t.Context(), settings())
+func newServer(t testing.TB) *postgres.Server { return start(t, settings(t)) }
+
+// inMemory is a server whose only limit is the processors.
+func inMemory(t testing.TB) *postgres.Server {
+	return start(t, postgres.Options{Settings: settings(t).Settings})
+}
+
+func start(t testing.TB, options postgres.Options) *postgres.Server {
+	server, err := postgres.Start(t.Context(), options)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, server.Close(context.Background())) })
 	return server

@@ -237,7 +237,7 @@ func loseServer(b *testing.B, server *postgres.Server) (rows []string) {
 		last(3 * timing.Vanished)
 	}
 	before := number(b, harness.Watch(b, c.d), takenEarly)
-	standby, err := server.Standby(b.Context(), "next", settings())
+	standby, err := server.Standby(b.Context(), "next", settings(b))
 	require.NoError(b, err)
 	defer func() { require.NoError(b, standby.Close(context.Background())) }()
 	network.Cut()
