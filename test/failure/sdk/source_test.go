@@ -47,7 +47,7 @@ func module(t *testing.T) string {
 func compile(t *testing.T) string {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "tests")
-	command(t, module(t), nil, "go", "test", "-c", "-vet=off", "-o", program, "./dbos")
+	command(t, module(t), nil, "go", "test", "-c", "-vet=off", "-ldflags=-s", "-o", program, "./dbos")
 	return program
 }
 
@@ -76,7 +76,7 @@ func compileChaos(t *testing.T) string {
 	require.NoError(t, err)
 	list, program := filepath.Join(dir, "overlay.json"), filepath.Join(dir, "tests")
 	require.NoError(t, os.WriteFile(list, overlay, 0o600))
-	command(t, ".", nil, "go", "test", "-c", "-vet=off", "-overlay", list, "-o", program, "./chaos")
+	command(t, ".", nil, "go", "test", "-c", "-vet=off", "-ldflags=-s", "-overlay", list, "-o", program, "./chaos")
 	return program
 }
 

@@ -97,7 +97,8 @@ func (b bench) compile(ctx context.Context, pkg, binary string, replace map[stri
 	if err := write(binary+".json", string(text)); err != nil {
 		return err
 	}
-	command := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", "-overlay", binary+".json", "-o", binary, pkg)
+	const unoptimised = "-gcflags=github.com/kesita/platform/...=-N -l -dwarf=false" // a mutant is compiled for longer than it runs
+	command := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", unoptimised, "-overlay", binary+".json", "-o", binary, pkg)
 	if output, err := command.CombinedOutput(); err != nil {
 		return fmt.Errorf("compile the tests of %s: %w\n%s", pkg, err, output)
 	}

@@ -18,6 +18,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 )
 
 // How many tests run side by side. Each starts a PostgreSQL server of its own, and then mostly waits. Those below ./test hold real
@@ -25,7 +26,7 @@ import (
 const atOnce, atOnceWithWorkers = 5, 3
 
 func main() {
-	passed := flag.Bool("passed", false, "the caller runs the tests below ./test on the unbroken code, as make check does")
+	passed := flag.Bool("passed", false, "the caller runs the tests on the unbroken code, as make check does")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, flag.Args(), *passed)
@@ -52,18 +53,16 @@ func run(ctx context.Context, words []string, passed bool) error {
 		return err
 	}
 	packages := slices.Sorted(maps.Keys(all))
-	errs, places := make([]error, len(packages)), make(chan struct{}, atOnce)
-	var first sync.WaitGroup
-	for i, pkg := range packages {
-		if !hasWorkers(pkg) {
-			first.Go(func() { errs[i] = b.tryAll(ctx, pkg, all[pkg], places, false) })
+	errs := make([]error, len(packages))
+	for _, workers := range []bool{false, true} {
+		places := make(chan struct{}, map[bool]int{false: atOnce, true: atOnceWithWorkers}[workers])
+		var group sync.WaitGroup
+		for i, pkg := range packages {
+			if strings.HasPrefix(pkg, "./test/") == workers {
+				group.Go(func() { errs[i] = b.tryAll(ctx, pkg, all[pkg], places, passed) })
+			}
 		}
-	}
-	first.Wait()
-	for i, pkg := range packages {
-		if hasWorkers(pkg) {
-			errs[i] = b.tryAll(ctx, pkg, all[pkg], make(chan struct{}, atOnceWithWorkers), passed)
-		}
+		group.Wait()
 	}
 	if err := errors.Join(errs...); err != nil {
 		return err
@@ -71,8 +70,6 @@ func run(ctx context.Context, words []string, passed bool) error {
 	fmt.Println("each mutant was noticed")
 	return ctx.Err()
 }
-
-func hasWorkers(pkg string) bool { return strings.HasPrefix(pkg, "./test/") }
 
 // tryAll returns nil when each mutant of a package was noticed. Whatever runs takes one of the places.
 func (b bench) tryAll(ctx context.Context, pkg string, all []mutant, places chan struct{}, passed bool) error {
@@ -91,10 +88,11 @@ func (b bench) tryAll(ctx context.Context, pkg string, all []mutant, places chan
 	for _, m := range all {
 		places <- struct{}{}
 		tries.Go(func() {
+			began := time.Now()
 			err := b.try(ctx, m)
 			<-places
 			if err == nil {
-				fmt.Printf("ok    %s\n", m.path)
+				fmt.Printf("ok    %6s  %s\n", time.Since(began).Round(time.Second), m.path)
 				return
 			}
 			lost.Add(1)
