@@ -13,8 +13,12 @@ PROGRAMS := ./cmd/kesita/command ./cmd/provider/...
 QUICK := ./test/failure/suite ./worker/... ./coordination/... $(PROGRAMS) ./test/harness/run ./test/scenario ./test/scenario/evidence
 # But for these, which measure costs, make crowds, try every hole, compile programs or need setpriv: make check runs them.
 SLOW := ^Test(TheCostOf|ABurstOf|AWeakenedGuardIsFoundByTrying|AHoleInTheFence|TheGuidesTestPasses|ARealWorkerTellsOfWork|TheDocumentsOfASubfolder|.*HoweverBusy)|^TestRecovery$$/^TenThousand
+# The tests of these are about SQL, about functions of one goroutine, or about programs that are compiled without the race detector.
+# It would only run them again; it sees this code in the tests of the packages that use it.
+SERIAL := $(addprefix ./coordination/,event inspect journal pgerr sqlfile timing workflow/workflowtest) ./cmd/provider/extract \
+	$(addprefix ./worker/,corpus/index corpus/source corpus/split document hosts migrate product product/ledger product/store product/task)
 # What the race detector sees.
-RACE := ./coordination/... ./worker/... ./cmd/kesita/command ./cmd/provider/...
+RACE = $(filter-out $(shell go list $(SERIAL)),$(shell go list ./coordination/... ./worker/... $(PROGRAMS)))
 # These need a container engine, and these Terraform with the mirror of its providers.
 CONTAINERS := ./test/deployment/image
 TERRAFORM := ./test/deployment/terraform ./test/deployment/azure/terraform ./test/deployment/release
@@ -53,11 +57,18 @@ suite: ## seven tests of workers that are killed, frozen and poisoned, one of th
 # runs, also after one that failed. FAILURES gets the commands that repeat a failure, which the end shows once more.
 .PHONY: check
 check: export FAILURES := $(CURDIR)/test-results/failures
+check: export DURATIONS := $(CURDIR)/test-results/durations
 check: setup ## make test and everything else: races, failures, nemesis, mutants, containers, Terraform, style; for forty minutes
-	@mkdir -p $(dir $(FAILURES)); rm -f $(FAILURES)
-	@failed=; for stage in test '-j3 computing containers staging' 'processes ratios' '-j2 attacks terraform' '-j2 mutants newest PASSED=1'; do \
-		$(MAKE) -k $$stage || failed=1; done; \
+	@mkdir -p $(dir $(FAILURES)); rm -f $(FAILURES) $(DURATIONS)
+	@failed=; for stage in timed-test '-j3 timed-computing timed-containers timed-staging' 'timed-processes timed-ratios' \
+		'-j2 timed-attacks timed-terraform' '-j2 timed-mutants timed-newest PASSED=1'; do $(MAKE) -k $$stage || failed=1; done; \
+	printf '\nbegan       took  stage\n'; sort $(DURATIONS); printf '%12dm%02ds  in all\n' $$((SECONDS / 60)) $$((SECONDS % 60)); \
 	[ -z "$$failed" ] || { echo; cat $(FAILURES) || true; echo 'make check failed: see the lines with *** above.'; exit 1; }
+
+# A stage of make check, which notes when it began and how long it took.
+timed-%:
+	@began=$$(date +%T); failed=; $(MAKE) $* || failed=', failed'; \
+	printf '%s %3dm%02ds  %s\n' "$$began" $$((SECONDS / 60)) $$((SECONDS % 60)) "$*$$failed" >>"$${DURATIONS:-/dev/stdout}"; [ -z "$$failed" ]
 
 .PHONY: up
 up: ## the same in containers, by environments/local; it stays up (DOCS=dir, TIMING=production)
@@ -68,9 +79,10 @@ down: ## remove everything that up made, but the images
 	@$(SCENARIO) down
 
 # The middle of make check, beside the deployments: nothing in it minds a busy machine. One after the other, so the flag -j must not get there.
+# With empty caches its tests wait for the providers: these are nice, and the deployments would begin only when everything else had ended.
 .PHONY: computing
 computing:
-	@env -u MAKEFLAGS make -k style vulnerabilities compiled others race
+	@env -u MAKEFLAGS make -k $(addprefix timed-,style vulnerabilities compiled providers others slow race)
 
 # Compiles the tests that follow, so that none of them runs beside a compiler.
 .PHONY: compiled
@@ -78,6 +90,11 @@ compiled:
 	@echo 'Compiling the tests.'
 	@go list -export -test -deps ./... >/dev/null
 	@go list -race -export -test -deps $(RACE) >/dev/null
+
+# What make test leaves out of the packages that the race detector does not see.
+.PHONY: slow
+slow:
+	@$(RUN) -vet=off -p 2 -run '$(SLOW)' -timeout 20m $(SERIAL)
 
 .PHONY: race
 race:
@@ -145,7 +162,7 @@ nemesis: ## break a running platform for two minutes and judge its history (SEED
 		-ldflags="-X github.com/kesita/platform/worker/app.revision=$$(git rev-parse --short HEAD:coordination)" ./test/nemesis
 	@exec bin/nemesis $(NEMESIS)
 
-# Only against tests that pass, or every mutant would look dead. PASSED says that processes and attacks have shown that of theirs.
+# Only against tests that pass, or every mutant would look dead. PASSED says that the other stages of make check have shown that.
 .PHONY: mutants
 mutants: ## break the code in known ways: a named test must notice (ONLY=word in their names)
 	@go run ./test/nemesis/mutants $(if $(PASSED),-passed) $(ONLY)
