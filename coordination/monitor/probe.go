@@ -36,7 +36,7 @@ type ProbeConfig struct {
 type Probe struct {
 	*loop.Loop
 	config ProbeConfig
-	// ran says that the workflow has run, so its result will be there in a moment.
+	// ran says that the workflow has run, or may have for a call that failed: its result is worth asking for.
 	ran chan struct{}
 }
 
@@ -60,10 +60,12 @@ func (p *Probe) RunOnce(ctx context.Context) error {
 	ctx, end := p.config.Log.Begin(ctx, event.Probe)
 	err := p.roundTrip(ctx)
 	end(err)
-	switch {
-	case err == nil:
+	if err == nil {
 		p.config.Probed(began)
-	case ctx.Err() == nil:
+		return nil
+	}
+	p.noteRun()
+	if ctx.Err() == nil {
 		p.config.Log.Warn(ctx, event.Coordination, event.ProbeFailed, event.Fault(err))
 	}
 	return err
@@ -77,30 +79,32 @@ func (p *Probe) roundTrip(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("send probe: %w", err)
 	}
-	// The database is asked soon after the workflow has run. One that ran for an earlier call gives no sign, and is found when it is overdue.
 	poll := p.config.Timing.QueuePoll
-	next := time.NewTimer(p.config.Timing.ProbePoll() + poll)
-	defer next.Stop()
+	var next <-chan time.Time
 	for {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("await probe: %w", cmp.Or(err, ctx.Err()))
 		case <-p.ran:
-			next.Reset(poll / 4)
-		case <-next.C:
+			next = time.After(poll / 4) // the SDK writes the result in a moment
+		case <-next:
 			var succeeded bool
 			if succeeded, err = p.config.Collect(ctx); succeeded || err != nil && !pgerr.Heals(err) {
 				return err
 			}
-			next.Reset(poll)
+			next = time.After(poll)
 		}
 	}
 }
 
 func (p *Probe) answer(dbos.Context, string) (string, error) {
+	p.noteRun()
+	return "ok", nil
+}
+
+func (p *Probe) noteRun() {
 	select {
 	case p.ran <- struct{}{}:
 	default:
 	}
-	return "ok", nil
 }

@@ -31,9 +31,14 @@ type bench struct {
 
 func set(t *testing.T, d *fixture.Database, every time.Duration) *bench {
 	t.Helper()
+	return setPolling(t, d, every, 20*time.Millisecond)
+}
+
+func setPolling(t *testing.T, d *fixture.Database, every, poll time.Duration) *bench {
+	t.Helper()
 	id := uuid.New()
 	b := &bench{queue: "kesita-probe-" + id.String(), observer: harness.Watch(t, d), probed: make(chan time.Time, 10), timing: timing.Production()}
-	b.timing.Probe, b.timing.QueuePoll = every, 20*time.Millisecond
+	b.timing.Probe, b.timing.QueuePoll = every, poll
 	config, err := lease.Identity{ExecutorID: id, Timing: b.timing}.PoolConfig(d.OwnerURL, 10)
 	require.NoError(t, err)
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
@@ -116,6 +121,21 @@ func TestAProbeWhoseDeletionFailedIsClearedAwayByTheNext(t *testing.T) {
 	b.observer.Exec(t, `drop trigger zz_keep on dbos.workflow_status`)
 	require.NoError(t, b.RunOnce(t.Context()))
 	require.Equal(t, "0/0/0/0", b.records(t))
+}
+
+// Two polls take longer than one call waits. Otherwise the watchdog would end a worker that is well.
+func TestAProbeThatRanForAnEarlierCallIsCollectedAlsoWhenPollsAreRare(t *testing.T) {
+	t.Parallel()
+	d := fixture.Copy(t)
+	b := setPolling(t, d, time.Second, 600*time.Millisecond)
+	kept := harness.Inject(t, d, harness.Fault{Table: "dbos.workflow_status", On: "delete", Code: "55000"})
+	harness.Await(t, "it has run, and a call has failed since", func() bool {
+		ran := b.records(t) == "1/1/1/0"
+		require.Error(t, b.RunOnce(t.Context()))
+		return ran
+	})
+	kept.Heal(t)
+	harness.Await(t, "it is collected", func() bool { return b.RunOnce(t.Context()) == nil })
 }
 
 // A stop does not wait for a probe that does not come back.

@@ -19,7 +19,7 @@ const (
 
 // Fault makes the database refuse chosen writes. Only the test knows of it.
 type Fault struct {
-	// Table is where, On what: insert or update.
+	// Table is where, On what: insert, update or delete.
 	Table, On string
 	// When is a condition over the new row, as SQL with "new."; empty means every statement, also one without rows.
 	When string
