@@ -53,13 +53,13 @@ func (d Database) Holds(ctx context.Context, id string) error {
 
 // Checkpoint implements Store.
 func (d Database) Checkpoint(ctx context.Context, id string, step int, r Record) error {
-	return do(ctx, d.Pool, "record", d.recording(id, step, r, false)...)
+	return do(ctx, d.Pool, "record", d.recording(id, step, r)...)
 }
 
 // recording returns the arguments of record_step().
-func (d Database) recording(id string, step int, r Record, commits bool) []any {
+func (d Database) recording(id string, step int, r Record) []any {
 	output, failure := r.Encode()
-	return []any{d.Executor, d.Application, id, step, r.Name, output, failure, r.Took.Milliseconds(), commits}
+	return []any{d.Executor, d.Application, id, step, r.Name, output, failure, r.Took.Milliseconds()}
 }
 
 // Transact implements Store.
@@ -97,7 +97,7 @@ func (t *transaction) SQL() pgx.Tx { return t.tx }
 // Record sends checkpoint and commit together. That saves a round trip, and a worker cannot freeze between the two.
 func (t *transaction) Record(ctx context.Context, id string, step int, r Record) error {
 	var both pgx.Batch
-	both.Queue(queries.Get("record"), t.of.recording(id, step, r, true)...)
+	both.Queue(queries.Get("record_or_raise"), t.of.recording(id, step, r)...)
 	both.Queue(queries.Get("commit"))
 	answers := t.tx.SendBatch(ctx, &both)
 	_, err := answers.Exec()

@@ -15,7 +15,8 @@ import (
 )
 
 // serves is the oldest version whose builds can work with this SQL. Raise it to the current version when a function that older workers
-// call is gone or means something else: they do not start any more then.
+// call is gone or means something else: they do not start any more then. A function that is dropped, as for another parameter, is gone:
+// the new one gets its rights only at the end of the migration.
 const serves = 2
 
 var (

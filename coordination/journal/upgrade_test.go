@@ -3,6 +3,7 @@ package journal_test
 import (
 	_ "embed"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -55,4 +56,23 @@ func TestASchemaOfAnEarlierVersionGetsWhatItLacksAndKeepsItsWork(t *testing.T) {
 	d.Exec(t, d.OwnerURL, `update dbos.workflow_status set name = 'shop.order', status = 'ENQUEUED'; select workflow_coordination.operator_discard('returned')`)
 	require.NoError(t, conn.QueryRow(t.Context(), `select array[workflow_name] from workflow_coordination.set_aside where workflow_id = 'returned'`).Scan(&work))
 	require.Equal(t, []string{"shop.order"}, work, "the settlement needs a name, which version 1 did not note")
+}
+
+// A migration commits this SQL first and grants rights last, with the service's own migrations in between. So a function that is
+// dropped and created again, for another parameter, is closed to the running workers for that long, and a refused checkpoint ends them.
+func TestAWorkerOfVersion2WritesCheckpointsInTheMiddleOfAMigration(t *testing.T) {
+	t.Parallel()
+	d := fixture.Copy(t)
+	d.Exec(t, d.OwnerURL, `drop function workflow_coordination.record_step;
+		create function workflow_coordination.record_step(p_executor text, p_application text, p_workflow text, p_step integer, p_name text,
+			p_output text, p_error text, p_took_ms bigint default 0) returns text language sql return 'version 2';
+		grant execute on function workflow_coordination.record_step to `+d.Worker.Name)
+	worker := d.As(t, d.Executor(t, time.Hour.Milliseconds()))
+	record := func() (answer string) {
+		require.NoError(t, worker.QueryRow(t.Context(), `select workflow_coordination.record_step('e', '', $1, 0, 'n', '', '', 0)`, "a").Scan(&answer))
+		return answer
+	}
+	require.Equal(t, "version 2", record())
+	require.NoError(t, install(t, d, journal.ThisBuild()))
+	require.Equal(t, "taken", record())
 }

@@ -128,6 +128,22 @@ func TestAWorkerWithNothingDueAsksForNothingAndWakesWhenSomethingIs(t *testing.T
 	s.await(t, "CANCELLED", "late")
 }
 
+// A look that fails costs its session, which is the worker's sign of life, and may cut its calls off. Migrations lock this table.
+func TestTheLookAtThePeersDoesNotWaitForALockedJournal(t *testing.T) {
+	t.Parallel()
+	h := newByHand(t)
+	peer := h.d.Executor(t, time.Hour.Milliseconds())
+	h.do(t, `set lock_timeout = '2s'`) // as a worker's
+	_, err := h.d.Connect(t, h.d.OwnerURL).Exec(t.Context(), `begin; lock table dbos.workflow_status`)
+	require.NoError(t, err)
+	seen, err := journal.Open(nil, h.executor).Outlook(t.Context(), h.worker)
+	require.NoError(t, err)
+	require.Len(t, seen.Peers, 1)
+	require.Equal(t, peer, seen.Peers[0].ID)
+	require.NotNil(t, seen.Due, "what cannot be seen may be due")
+	require.False(t, seen.Due.After(seen.Now))
+}
+
 func TestAThousandWaitsUseNoAttemptAndNoClaim(t *testing.T) {
 	t.Parallel()
 	h := newByHand(t)

@@ -96,7 +96,10 @@ select workflow_coordination.read_events($1)
 select * from workflow_coordination.read_past($1, $2)
 
 -- name: record
-select workflow_coordination.record_step($1, $2, $3, $4, $5, $6, $7, $8, $9)
+select workflow_coordination.record_step($1, $2, $3, $4, $5, $6, $7, $8)
+
+-- name: record_or_raise
+select workflow_coordination.raise_unrecorded(why) from workflow_coordination.record_step($1, $2, $3, $4, $5, $6, $7, $8) why where why <> ''
 
 -- name: limit_lock_wait
 -- In milliseconds, for this transaction.

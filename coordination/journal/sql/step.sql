@@ -20,18 +20,15 @@ begin
 end
 $$;
 
-drop function if exists workflow_coordination.record_step(text, text, text, integer, text, text, text, bigint);
-
 -- record_step: writes a checkpoint as the SDK does, and returns ''. Or it writes nothing and returns taken when the executor does not have the
--- workflow, recorded when the step has a checkpoint. With p_commits the caller has sent its COMMIT already, so these two are raised, as KF009.
+-- workflow, recorded when the step has a checkpoint.
 -- Locks: the own lease, then the workflow's row. "is true" keeps the planner from the index of pending work.
 create or replace function workflow_coordination.record_step(p_executor text, p_application text, p_workflow text, p_step integer, p_name text,
-    p_output text, p_error text, p_took_ms bigint default 0, p_commits boolean default false) returns text
+    p_output text, p_error text, p_took_ms bigint default 0) returns text
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 declare
     now_ms constant bigint := floor(date_part('epoch', clock_timestamp()) * 1000);
     waited boolean;
-    refusal text;
 begin
     insert into dbos.operation_outputs (workflow_uuid, function_id, function_name, output, error, serialization, application_name,
                                         started_at_epoch_ms, completed_at_epoch_ms)
@@ -46,11 +43,15 @@ begin
         delete from workflow_coordination.wait a where a.workflow_id = p_workflow;
         return '';
     end if;
-    refusal := case when workflow_coordination.lock_claim(p_executor, p_workflow) then 'recorded' else 'taken' end;
-    if p_commits then
-        raise exception using message = refusal, errcode = 'KF009';
-    end if;
-    return refusal;
+    return case when workflow_coordination.lock_claim(p_executor, p_workflow) then 'recorded' else 'taken' end;
+end
+$$;
+
+-- raise_unrecorded: raises an answer of record_step, for a caller that has sent its COMMIT already.
+create or replace function workflow_coordination.raise_unrecorded(p_why text) returns void
+language plpgsql set search_path = pg_catalog, pg_temp as $$
+begin
+    raise exception using message = p_why, errcode = 'KF009';
 end
 $$;
 

@@ -201,12 +201,15 @@ end
 $$;
 
 -- next_due: when attend_notices or wake_sleepers will have something to do, which may be past; null: nothing waits for a time.
+-- It is part of the look at the peers, which a locked table must not end: then the answer is now.
 create or replace function workflow_coordination.next_due() returns timestamptz
-language plpgsql stable set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_sort = off set jit = off as $$
+language plpgsql stable set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_sort = off set jit = off set lock_timeout = '10ms' as $$
 begin
     return least((select greatest(n.due, now()) from workflow_coordination.notice n order by n.due limit 1),
                  (select to_timestamp(least(greatest(w.delay_until_epoch_ms, 0), 1e14) / 1000.0) from dbos.workflow_status w
                    where w.status = 'DELAYED' and w.delay_until_epoch_ms is not null order by w.delay_until_epoch_ms limit 1));
+exception when lock_not_available then
+    return now();
 end
 $$;
 
