@@ -94,13 +94,16 @@ func (a arm) rate(t testing.TB, jobs, connections int) float64 {
 	return rate
 }
 
-// The best of the pairs counts: noise makes single ones slow, a real loss all of them.
+// The best of the pairs counts: noise makes single ones slow, a real loss all of them. The server is in memory, because disks differ more
+// than processors do.
 func TestNoRatioHasFallenByAQuarter(t *testing.T) {
-	server := newServer(t)
+	server := inMemory(t)
 	arms := ownArms(t, server)
 	rates := interleave(4, len(arms), func(i int) float64 { return arms[i].rate(t, 1500, 40) })
-	rows, _ := inserts(t, server, 4, 16)
-	for name, ratios := range map[string]samples{arms[1].name: rates[1].over(rates[0]), arms[2].name: rates[2].over(rates[0]), "16": rows[1].over(rows[0])} {
+	rows := inserts(t, server, 4, 16).rates
+	for name, ratios := range map[string]samples{
+		arms[1].name + ", in memory": rates[1].over(rates[0]), arms[2].name + ", in memory": rates[2].over(rates[0]), "16, in memory": rows[1].over(rows[0]),
+	} {
 		var rate, published float64
 		_, row, _ := strings.Cut(read(t, page), "\n| "+name+" | ")
 		_, err := fmt.Sscanf(row, "%f | %f", &rate, &published)
@@ -108,6 +111,15 @@ func TestNoRatioHasFallenByAQuarter(t *testing.T) {
 		t.Log(name, []float64(ratios), "published:", published)
 		require.Greater(t, slices.Max(ratios), 0.75*published, name)
 	}
+}
+
+// compare measures the arms in eight rounds, and returns a row of the table for each.
+func compare(b *testing.B, arms []arm, suffix string) (rates []samples, rows []string) {
+	rates = interleave(8, len(arms), func(i int) float64 { return arms[i].rate(b, 2500, 40) })
+	for i, a := range arms {
+		rows = append(rows, fmt.Sprintf("%s%s | %.0f | %s", a.name, suffix, rates[i].median(), rates[i].over(rates[0])))
+	}
+	return rates, rows
 }
 
 func BenchmarkWorkflows(b *testing.B) {
@@ -122,16 +134,15 @@ func BenchmarkWorkflows(b *testing.B) {
 	publish(b, "machine", "measured | machine | Go | PostgreSQL | its settings", fmt.Sprintf("%s | %d cores, %s/%s | %s | %s | %s", time.Now().Format(time.DateOnly),
 		runtime.NumCPU(), runtime.GOOS, runtime.GOARCH, runtime.Version(), arms[0].admin.Text(b, `show server_version`), arms[0].admin.Text(b,
 			`select string_agg(s || ' ' || current_setting(s), ', ') from unnest('{fsync,synchronous_commit,full_page_writes,shared_buffers}'::text[]) s`)))
-	rates := interleave(8, len(arms), func(i int) float64 { return arms[i].rate(b, 2500, 40) })
-	var rows []string
+	rates, rows := compare(b, arms, "")
 	var lines []line
 	for i, a := range arms {
-		rows = append(rows, fmt.Sprintf("%s | %.0f | %s", a.name, rates[i].median(), rates[i].over(rates[0])))
 		lines = append(lines, line{a.name, samples{a.rate(b, 500, 10), a.rate(b, 700, 20), rates[i].median(), a.rate(b, 1400, 80)}})
 	}
-	publish(b, "workflows", "arm | a second | of the bare SDK", rows...)
+	_, more := compare(b, ownArms(b, inMemory(b)), ", in memory")
+	publish(b, "workflows", "arm | a second | of the bare SDK", append(rows, more...)...)
 	plot(b, "throughput", "Workflows a second, by connections", samples{10, 20, 40, 80}, lines...)
-	publish(b, "profile", "processors in use | by the worker | by its sessions", arms[0].profile(b), arms[1].profile(b), arms[2].profile(b))
+	publish(b, "profile", "microseconds of a workflow | in the worker | in its sessions", arms[0].profile(b), arms[1].profile(b), arms[2].profile(b))
 }
 
 const ownSessions = `select string_agg(pid::text, ' ') from pg_stat_activity
@@ -141,18 +152,24 @@ const ownSessions = `select string_agg(pid::text, ' ') from pg_stat_activity
 func (a arm) profile(b *testing.B) string {
 	pid, kill := a.start(b, 3000, 40, "20ms")
 	defer kill()
-	var worker, server, seconds float64
-	began := time.Now()
+	var worker, server, done float64
 	for _, mark := range []int{800, 2500} {
 		a.admin.Await(b, "true", `select count(done) > $1 from shop.orders`, mark)
-		seconds = time.Since(began).Seconds() - seconds
+		done = number(b, a.admin, `select count(done) from shop.orders`) - done
 		worker, server = processorTime(b, fmt.Sprint(pid))-worker, processorTime(b, a.admin.Text(b, ownSessions))-server
 	}
-	return fmt.Sprintf("with %s | %.2f | %.2f", a.name, worker/seconds, server/seconds)
+	return fmt.Sprintf("%s | %.0f | %.0f", a.name, 1e6*worker/done, 1e6*server/done)
 }
 
-// inserts measures rows a second: unguarded, guarded, and with two guards that are unsafe. renewals are milliseconds beside the guarded ones.
-func inserts(t testing.TB, server *postgres.Server, rounds, connections int) (rates []samples, renewals samples) {
+// inserted has samples for four arms: unguarded, guarded, and two guards that are unsafe.
+type inserted struct {
+	// rates are rows a second, costs the microseconds of the server's processors for one row.
+	rates, costs []samples
+	// renewals are milliseconds beside the guarded arm.
+	renewals samples
+}
+
+func inserts(t testing.TB, server *postgres.Server, rounds, connections int) inserted {
 	d := fixture.NewOn(t, server)
 	o, executor := harness.Watch(t, d), d.Executor(t, time.Hour.Milliseconds())
 	environ := harness.Environment(d, "TIMING=production", "EARLY_TAKEOVER=true")
@@ -171,39 +188,51 @@ func inserts(t testing.TB, server *postgres.Server, rounds, connections int) (ra
 	for range connections {
 		writers = append(writers, d.As(t, executor))
 	}
-	took := make([]samples, len(arms))
-	rates = interleave(rounds, len(arms), func(i int) float64 {
+	took, costs := make([]samples, len(arms)), make([]samples, len(arms))
+	rates := interleave(rounds, len(arms), func(i int) float64 {
 		o.Exec(t, arms[i])
-		return insert(t, writers, func() {
+		rate, cost := insert(t, writers, func() {
 			began := time.Now()
 			require.NoError(t, renewer.QueryRow(t.Context(), `select workflow_coordination.renew_executor($1)`, executor).Scan(new(time.Time)))
 			took[i] = append(took[i], time.Since(began).Seconds()*1000)
 		})
+		costs[i] = append(costs[i], cost)
+		return rate
 	})
 	require.Zero(t, number(t, o, `select count(*) from workflow_coordination.executor where state = 'revoked'`), "a healthy worker was revoked")
 	first.MustStopCleanly(t)
 	second.MustStopCleanly(t)
-	return rates, took[1]
+	return inserted{rates, costs, took[1]}
 }
 
 func BenchmarkInserts(b *testing.B) {
-	var rows []string
-	for _, connections := range []int{16, 48} {
-		rates, renewals := inserts(b, newServer(b), 12, connections)
-		rows = append(rows, fmt.Sprintf("%d | %.0f | %s | %s | %s | %.0f ms", connections, rates[0].median(),
-			rates[1].over(rates[0]), rates[2].over(rates[0]), rates[3].over(rates[0]), renewals.at(0.99)))
+	var rows, profile []string
+	for _, c := range []struct {
+		name        string
+		server      func(testing.TB) *postgres.Server
+		connections int
+	}{{"16", newServer, 16}, {"48", newServer, 48}, {"16, in memory", inMemory, 16}} {
+		m := inserts(b, c.server(b), 12, c.connections)
+		bare := m.rates[0]
+		rows = append(rows, fmt.Sprintf("%s | %.0f | %s | %s | %s | %.0f ms", c.name, bare.median(),
+			m.rates[1].over(bare), m.rates[2].over(bare), m.rates[3].over(bare), m.renewals.at(0.99)))
+		row, whole, unlocked, empty := m.costs[0].median(), m.costs[1].median(), m.costs[2].median(), m.costs[3].median()
+		profile = append(profile, fmt.Sprintf("%s | %.0f | %.0f | %.0f | %.0f", c.name, row, empty-row, unlocked-empty, whole-unlocked))
 	}
 	publish(b, "inserts", "connections | unguarded, a second | guarded | guard without its lock | guard that returns at once | renewal, p99", rows...)
+	publish(b, "guard", "connections | microseconds for the row | the call of the trigger | the read of the lease | its lock", profile...)
 }
 
-// insert returns rows a second, and calls beside now and then.
-func insert(t testing.TB, writers []*pgx.Conn, beside func()) float64 {
+// insert returns rows a second and the server's microseconds for one. It calls beside now and then.
+func insert(t testing.TB, writers []*pgx.Conn, beside func()) (rate, cost float64) {
+	var sessions string
 	var rows atomic.Int64
 	var over atomic.Bool
 	var all sync.WaitGroup
 	defer all.Wait()
 	defer over.Store(true)
 	for _, conn := range writers {
+		sessions += fmt.Sprint(" ", conn.PgConn().PID())
 		all.Go(func() {
 			for fine := true; fine && !over.Load(); {
 				_, err := conn.Exec(t.Context(), `insert into shop.orders (id) values ($1)`, fmt.Sprint(rows.Add(1)))
@@ -212,59 +241,70 @@ func insert(t testing.TB, writers []*pgx.Conn, beside func()) float64 {
 		})
 	}
 	last(150 * time.Millisecond) // each session plans anew
+	used := processorTime(t, sessions)
 	began, before := time.Now(), rows.Load()
 	for range 8 {
 		last(60 * time.Millisecond)
 		beside()
 	}
-	return float64(rows.Load()-before) / time.Since(began).Seconds()
+	written := float64(rows.Load() - before)
+	return written / time.Since(began).Seconds(), 1e6 * (processorTime(t, sessions) - used) / written
 }
 
-// Each window is one period of the probe, and both arms are read in the same one.
+// Eight pairs of workers are read over the same minute, which is the longest period of a loop.
 func BenchmarkIdle(b *testing.B) {
-	const windows, window = 8, 15
-	arms, pids := ownArms(b, newServer(b))[:2], [2]int{}
-	for i, a := range arms {
+	const pairs, window = 8, 60
+	server, program := newServer(b), build(b, "arms")
+	var arms []arm
+	var pids []int
+	for i := range 2 * pairs {
+		a := newArm(b, server, "", []string{"bare", "steps"}[i%2], program)
 		a.admin.Exec(b, `create extension pg_stat_statements; alter database `+a.admin.Text(b, `select quote_ident(current_database())`)+` set pg_stat_statements.track = top`)
-		var kill func()
-		pids[i], kill = a.start(b, 0, 40, "1s")
+		pid, kill := a.start(b, 0, 40, "1s")
 		b.Cleanup(kill)
+		arms, pids = append(arms, a), append(pids, pid)
 	}
-	last(40 * time.Second) // plans are cached after five uses
-	arms[1].admin.Exec(b, `select pg_stat_statements_reset()`)
-	totals := func() (all [3][3]float64) {
-		for i, a := range arms {
-			sessions := a.admin.Text(b, ownSessions)
-			calls := number(b, a.admin, `select coalesce(sum(calls), 0) from pg_stat_statements s join pg_database d on d.oid = s.dbid where datname = current_database()`)
-			all[i] = [3]float64{calls / window, 100 * processorTime(b, fmt.Sprint(pids[i], " ", sessions)) / window, float64(len(strings.Fields(sessions)))}
+	last(70 * time.Second) // plans are cached after five uses, and pools close what the start needed
+	arms[0].admin.Exec(b, `select pg_stat_statements_reset()`)
+	before := map[string]float64{}
+	// since is the processor time of an arm's worker and sessions since the last call. One that has ended meanwhile was not used.
+	since := func(i int) (seconds float64, sessions int) {
+		processes := append(strings.Fields(arms[i].admin.Text(b, ownSessions)), fmt.Sprint(pids[i]))
+		for _, pid := range processes {
+			now := processorTime(b, pid)
+			seconds, before[pid] = seconds+now-before[pid], now
 		}
-		all[2] = [3]float64{all[1][0] - all[0][0], all[1][1] - all[0][1], all[1][2] - all[0][2]}
-		return all
+		return seconds, len(processes) - 1
 	}
-	var statements, core [3]samples
-	now := totals()
-	for range windows {
-		before := now
-		last(window * time.Second)
-		now = totals()
-		for i := range now {
-			statements[i], core[i] = append(statements[i], now[i][0]-before[i][0]), append(core[i], now[i][1]-before[i][1])
+	for i := range arms {
+		since(i)
+	}
+	last(window * time.Second)
+	var all [3][3]samples // the SDK, Kesita and their difference; statements, processor and connections
+	for i, a := range arms {
+		seconds, sessions := since(i)
+		calls := number(b, a.admin, `select sum(calls) from pg_stat_statements s join pg_database d on d.oid = s.dbid where datname = current_database()`)
+		for j, v := range []float64{calls / window, 100 * seconds / window, float64(sessions)} {
+			if all[i%2][j] = append(all[i%2][j], v); i%2 == 1 {
+				all[2][j] = append(all[2][j], v-all[0][j][i/2])
+			}
 		}
 	}
 	var rows []string
 	for i, name := range []string{"the SDK alone", "Kesita", "the difference"} {
-		rows = append(rows, fmt.Sprintf("%s | %s | %s | %.0f", name, statements[i], core[i], now[i][2]))
+		rows = append(rows, fmt.Sprintf("%s | %s | %s | %.0f", name, all[i][0], all[i][1], all[i][2].median()))
 	}
 	publish(b, "idle", "idle worker | statements a second | % of a core, with its sessions | connections", rows...)
-	publish(b, "statements", "Kesita's statements | a second | microseconds each", strings.Split(arms[1].admin.Text(b, idleProfile, windows*window), "\n")...)
+	publish(b, "statements", "Kesita's statements | a second | microseconds each", strings.Split(arms[1].admin.Text(b, idleProfile, window), "\n")...)
 }
 
 const idleProfile = `select string_agg(format('%s | %s | %s', name, round(calls / $1::integer, 1), round(1000 * ms / calls)), E'\n' order by calls desc, name)
-	from (select coalesce(substring(query from '^-- name: (\w+)'), 'of the SDK; begin, commit') as name, sum(calls) as calls, sum(total_exec_time) as ms
-	from pg_stat_statements s join pg_database d on d.oid = s.dbid where datname = current_database() group by 1 having sum(calls) > 5) named`
+	from (select case when query !~ '^-- name:' then 'of the SDK; begin, commit' when calls < 3 then 'once a minute'
+	else substring(query from '^-- name: (\w+)') end as name, sum(calls) as calls, sum(total_exec_time) as ms
+	from pg_stat_statements s join pg_database d on d.oid = s.dbid where datname = current_database() group by 1) named`
 
 // processorTime is in seconds, as Linux tells it.
-func processorTime(b *testing.B, pids string) (sum float64) {
+func processorTime(b testing.TB, pids string) (sum float64) {
 	for pid := range strings.FieldsSeq(pids) {
 		threads, err := filepath.Glob("/proc/" + pid + "/task/*/schedstat")
 		require.NoError(b, err)
