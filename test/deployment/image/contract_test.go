@@ -71,7 +71,7 @@ func TestAnEngineIsSentEachPackageOfEachProgram(t *testing.T) {
 	}
 	packages, err := exec.CommandContext(t.Context(), "go", "list", "-C", root, "-deps", "./cmd/...").Output()
 	require.NoError(t, err)
-	own := regexp.MustCompile(`(?m)^github.com/kesita/platform/(.+)$`).FindAllStringSubmatch(string(packages), -1)
+	own := regexp.MustCompile(`(?m)^github\.com/kesita/platform/(.+)$`).FindAllStringSubmatch(string(packages), -1)
 	require.NotEmpty(t, own)
 	for _, found := range own {
 		require.Regexp(t, "^("+strings.Join(sent, "|")+")(/|$)", found[1], "add its folder to .dockerignore")
