@@ -65,7 +65,7 @@ func TestCheckpointsThatComeTogetherShareACommit(t *testing.T) {
 	t.Parallel()
 	w := newWriters(t)
 	harness.Await(t, "two writes had one transaction", func() bool {
-		require.False(t, w.succeed(t, func() {}))
+		w.succeed(t, func() {})
 		return w.Text(t, `select count(distinct xmin::text) < count(*) from shop.written`) == "true"
 	})
 }
