@@ -53,7 +53,12 @@ func (w *writers) beside(t *testing.T, other func()) (errs []error) {
 // succeed is beside for writes that must each commit once. It reports whether one was rolled back and repeated.
 func (w *writers) succeed(t *testing.T, other func()) (repeated bool) {
 	t.Helper()
-	for _, err := range w.beside(t, other) {
+	return w.committed(t, w.beside(t, other))
+}
+
+func (w *writers) committed(t *testing.T, errs []error) (repeated bool) {
+	t.Helper()
+	for _, err := range errs {
 		require.NoError(t, err)
 		w.written++
 	}
@@ -88,15 +93,15 @@ func TestACallThatWaitsForALockHoldsNoOtherUp(t *testing.T) {
 	harness.Await(t, "it shared a batch", func() bool {
 		_, err := locker.Exec(t.Context(), `begin;`+lock)
 		require.NoError(t, err)
-		waited, repeated := make(chan error, 1), make(chan bool, 1)
-		go func() { repeated <- w.succeed(t, func() { waited <- w.pool.QueryRow(t.Context(), lock).Scan(nil) }) }()
+		waited, done := make(chan error, 1), make(chan []error, 1)
+		go func() { done <- w.beside(t, func() { waited <- w.pool.QueryRow(t.Context(), lock).Scan(nil) }) }()
 		defer func() {
 			_, err := locker.Exec(t.Context(), `rollback`)
 			assert.NoError(t, err)
 			assert.NoError(t, <-waited, "it waits as long as it would alone")
 		}()
-		harness.Await(t, "the writes are done while the lock is held", func() bool { return len(repeated) == 1 })
-		return <-repeated
+		harness.Await(t, "the writes are done while the lock is held", func() bool { return len(done) == 1 })
+		return w.committed(t, <-done)
 	})
 }
 

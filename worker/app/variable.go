@@ -119,6 +119,9 @@ func (s Settings) Table() string {
 		if accepts == "" {
 			accepts = v.min + " to " + v.max
 		}
+		if v.isSecret() {
+			accepts += " (secret)"
+		}
 		fmt.Fprintf(&out, "| `%s` | %s | %s | %s | %s |\n", v.Name, standard, v.Services, accepts, v.About)
 	}
 	return out.String()

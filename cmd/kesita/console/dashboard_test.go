@@ -20,7 +20,7 @@ func TestTheDashboardFitsGrafanasSchema(t *testing.T) {
 			require.Empty(t, err.Error()) // a list of faults, which may be empty
 		}
 	}
-	fits(&grafana.Dashboard{}, file)
+	fits(&grafana.Dashboard{}, file) //nolint:staticcheck // the form that Grafana reads before version 12 too
 	// What belongs to a plug-in is not a part of that.
 	var dashboard struct {
 		Panels []struct {
