@@ -95,7 +95,9 @@ func prepare(t *testing.T) *pipeline {
 	p.lay(t)
 	write(t, `path = "`+p.kept+`/state"`, p.root, production, "backend.hcl")
 	write(t, `{"foundation": {"database": {"resource_id": "`+stagingDatabase+`"}}}`, p.root, "environments/staging/workers/foundation.auto.tfvars.json")
-	write(t, read(t, source, ".gitignore"), p.root, ".gitignore")
+	for _, name := range []string{".gitignore", "Dockerfile"} {
+		write(t, read(t, source, name), p.root, name)
+	}
 	write(t, "module example.com/programs\n", p.root, "go.mod")
 	for _, name := range image.Programs() { // small ones: cmd/kesita/image tests the real ones
 		write(t, "package main\n\nfunc main() {}\n", p.root, "cmd", name, "main.go")
