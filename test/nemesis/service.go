@@ -31,7 +31,8 @@ const (
 func versionOf(n int) string { return fmt.Sprintf("%s-v%d", application, n+1) }
 
 const (
-	effectSQL = `insert into load.effect (workflow_id, step, executor) values ($1, $2, $3) on conflict do nothing`
+	onceSQL   = `insert into load.effect (workflow_id, step, executor) values ($1, $2, $3)`
+	effectSQL = onceSQL + ` on conflict do nothing`
 	runSQL    = `insert into load.run (workflow_id, step, executor) values ($1, $2, $3)`
 	settleSQL = `insert into load.settled (workflow_id, times) values ($1, 1) on conflict (workflow_id) do update set times = load.settled.times + 1`
 )
@@ -81,10 +82,17 @@ func settle(ctx context.Context, w *app.Worker, workflowID, _ string) error {
 	return err
 }
 
-// steps runs its steps one after the other.
-func (l load) steps(ctx workflow.Context, t task) (int, error) {
+// steps runs its steps one after the other. Every second one is a transaction, which fails if it takes effect twice.
+func (l load) steps(ctx workflow.Context, t task) (_ int, err error) {
 	for step := range t.Steps {
-		if _, err := workflow.RunStep(ctx, "write", l.write(t, step)); err != nil {
+		if step%2 == 0 {
+			_, err = workflow.RunStep(ctx, "write", l.write(t, step))
+		} else {
+			_, err = workflow.RunTransaction(ctx, "write once", func(ctx context.Context, tx pgx.Tx) (int, error) {
+				return step, l.writeIn(ctx, tx, t, step, onceSQL)
+			})
+		}
+		if err != nil {
 			return 0, err
 		}
 	}
@@ -137,20 +145,23 @@ func (l load) poison(ctx workflow.Context, t task) (int, error) {
 	})
 }
 
-// write is the body of a step: one transaction, open for a while, with a write at its begin and one at its end.
+// write is the body of a step that has a transaction of its own.
 func (l load) write(t task, step int) func(context.Context) (int, error) {
 	return func(ctx context.Context) (int, error) {
-		return step, pgx.BeginFunc(ctx, l.worker.Pool, func(tx pgx.Tx) error {
-			if _, err := tx.Exec(ctx, runSQL, t.ID, step, l.executor); err != nil {
-				return err
-			}
-			if err := pause(ctx, time.Duration(t.Pause)*time.Millisecond); err != nil {
-				return err
-			}
-			_, err := tx.Exec(ctx, effectSQL, t.ID, step, l.executor)
-			return err
-		})
+		return step, pgx.BeginFunc(ctx, l.worker.Pool, func(tx pgx.Tx) error { return l.writeIn(ctx, tx, t, step, effectSQL) })
 	}
+}
+
+// writeIn keeps a transaction open for a while, with a write at its begin and the effect at its end.
+func (l load) writeIn(ctx context.Context, tx pgx.Tx, t task, step int, effect string) error {
+	if _, err := tx.Exec(ctx, runSQL, t.ID, step, l.executor); err != nil {
+		return err
+	}
+	if err := pause(ctx, time.Duration(t.Pause)*time.Millisecond); err != nil {
+		return err
+	}
+	_, err := tx.Exec(ctx, effect, t.ID, step, l.executor)
+	return err
 }
 
 // pause waits, or returns the context's error.
