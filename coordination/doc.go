@@ -5,5 +5,11 @@
 // work of lost workers over, and ends its process when it stalls. Package workflow has what workflows use; worker/app is a
 // ready main function around a Runtime.
 //
+//   - Register a workflow: [workflow.Register], with [workflow.RunTransaction] for the own database and [workflow.RunStep] for all else.
+//   - Submit one: [workflow.Client.Submit].
+//   - Write outside of a transaction step: [Runtime.OpenPool].
+//   - Call another system: [Runtime.Transport].
+//   - Tell a platform whether the worker is ready: [Runtime.Readiness].
+//
 // The fence is cooperative: it stops a worker that lost its lease, not somebody who misuses its database login.
 package coordination

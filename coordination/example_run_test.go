@@ -35,3 +35,20 @@ func TestTheExampleIsAWorker(t *testing.T) {
 	require.NoError(t, <-ended)
 	require.Equal(t, "released", o.Text(t, `select state from workflow_coordination.executor`))
 }
+
+// go test runs only examples that need nothing; these need a database.
+func TestTheExamplesOfTheRuntimeRun(t *testing.T) {
+	d := fixture.Copy(t)
+	o := harness.Watch(t, d)
+	shipped := make(chan string, 1)
+	carrier := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { shipped <- r.Header.Get("Idempotency-Key") }))
+	t.Cleanup(carrier.Close)
+	t.Setenv("DATABASE_URL", d.WorkerURL)
+	t.Setenv("CARRIER_URL", carrier.URL)
+	ExampleRuntime_OpenPool()
+	require.NotEmpty(t, o.Order(t, "order-1"))
+	ExampleRuntime_Transport()
+	require.Equal(t, "order-1", <-shipped)
+	ExampleRuntime_Readiness()
+	require.Equal(t, "3", o.Text(t, `select count(*) from workflow_coordination.executor where state = 'released'`))
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -20,7 +21,7 @@ const day = 24 * time.Hour
 
 // The row, the event and the checkpoint are one commit.
 func ExampleRunTransaction() {
-	kit := workflowtest.New(test) // in a service: the *app.Worker
+	kit := workflowtest.New(test, workflowtest.OnDatabase(os.Getenv("OWNER_DATABASE_URL"))) // in a service: the *app.Worker
 	workflow.Register(kit, "invoices.book", func(ctx workflow.Context, in Invoice) (int, error) {
 		return workflow.RunTransaction(ctx, "book", func(ctx context.Context, tx pgx.Tx) (entry int, _ error) {
 			if err := tx.QueryRow(ctx, `insert into invoices.entry (invoice) values ($1) returning id`, in.Number).Scan(&entry); err != nil {
@@ -29,6 +30,8 @@ func ExampleRunTransaction() {
 			return entry, workflow.SetEvent(ctx, "entry", entry)
 		})
 	})
+	kit.Submit(workflow.Request{Queue: "invoices", Workflow: "invoices.book", ID: "book/1", Input: Invoice{"1"}})
+	fmt.Printf("booked as entry %s\n", kit.Events("book/1")["entry"])
 }
 
 // A workflow waits for a payment, and reminds every 14 days.
@@ -90,17 +93,24 @@ func ExampleRunStep() {
 
 // The work exists together with the caller's own rows, or not at all.
 func ExampleClient_Submit() {
-	remind := func(ctx context.Context, conn *pgx.Conn, client *workflow.Client, number string) error {
-		return pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
-			if _, err := tx.Exec(ctx, `insert into invoices.invoice values ($1)`, number); err != nil {
-				return err
-			}
-			return client.Submit(ctx, tx, workflow.Request{
-				Queue: "invoices-remind", Workflow: "invoices.remind", ID: "remind/" + number, Input: Invoice{Number: number},
-			})
-		})
+	ctx, url := context.Background(), os.Getenv("API_DATABASE_URL")
+	client, err := workflow.OpenClient(ctx, url, "kesita-shop", "kesita-shop-v1")
+	if err != nil {
+		panic(err)
 	}
-	_ = remind
+	conn, err := pgx.Connect(ctx, url)
+	if err != nil {
+		panic(err)
+	}
+	err = pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
+		if _, err := tx.Exec(ctx, `insert into invoices.invoice values ($1)`, "2"); err != nil {
+			return err
+		}
+		return client.Submit(ctx, tx, workflow.Request{Queue: "invoices", Workflow: "invoices.remind", ID: "remind/2", Input: Invoice{"2"}})
+	})
+	if err := errors.Join(err, conn.Close(ctx)); err != nil {
+		panic(err)
+	}
 }
 
 // Children run side by side when all are started before the first is waited for.

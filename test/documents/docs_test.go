@@ -142,6 +142,7 @@ import (
 	"embed"
 	"os"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/kesita/platform/coordination/workflow"
 	"github.com/kesita/platform/worker/app"
 )

@@ -1,0 +1,63 @@
+package coordination_test
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"time"
+
+	"github.com/kesita/platform/coordination"
+	"github.com/kesita/platform/coordination/event"
+	"github.com/kesita/platform/coordination/monitor"
+)
+
+// opened returns a runtime that holds a lease, and what ends it.
+func opened(ctx context.Context) (r *coordination.Runtime, shutdown func()) {
+	r, err := coordination.Open(ctx, coordination.Config{Application: "kesita-shop", Version: "kesita-shop-v1", DatabaseURL: os.Getenv("DATABASE_URL")})
+	check(err)
+	return r, func() { check(r.Shutdown(ctx)) }
+}
+
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+// The database takes the writes of this pool for as long as the lease is valid.
+func ExampleRuntime_OpenPool() {
+	ctx := context.Background()
+	r, shutdown := opened(ctx)
+	defer shutdown() // closes the pool too
+	pool, err := r.OpenPool(ctx, os.Getenv("DATABASE_URL"), 10)
+	check(err)
+	_, err = pool.Exec(ctx, `insert into shop.orders (id) values ($1)`, "order-1")
+	check(err)
+}
+
+// A request leaves only after the database has confirmed the lease.
+func ExampleRuntime_Transport() {
+	ctx := context.Background()
+	r, shutdown := opened(ctx)
+	defer shutdown()
+	client := &http.Client{Transport: r.Transport(&http.Transport{DisableKeepAlives: true}), Timeout: time.Minute}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, os.Getenv("CARRIER_URL"), http.NoBody)
+	check(err)
+	request.Header.Set("Idempotency-Key", "order-1") // the next worker may send it again
+	response, err := client.Do(request)
+	check(err)
+	check(response.Body.Close())
+}
+
+// health.Handler() answers /health/ready with the result of these checks.
+func ExampleRuntime_Readiness() {
+	ctx := context.Background()
+	r, shutdown := opened(ctx)
+	defer shutdown()
+	check(r.Launch(ctx))
+	carrier := monitor.Check{Name: "carrier", Reason: event.NotReady, Run: func(context.Context) error { return nil }}
+	health := monitor.NewHealth(r.Log(), 2*time.Second)
+	health.Launched(append(r.Readiness(), carrier))
+	fmt.Println("failing checks:", health.Evaluate(ctx))
+}
