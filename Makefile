@@ -168,7 +168,7 @@ mutants: ## break the code in known ways: a named test must notice (ONLY=word in
 	@go run ./test/nemesis/mutants $(if $(PASSED),-passed) $(ONLY)
 
 .PHONY: bench
-bench: ## measure cost and takeovers, and write docs/performance.md; needs a quiet machine for twenty minutes (ONLY=Takeover)
+bench: ## measure cost and takeovers, and write docs/performance.md; needs a quiet machine for a quarter of an hour (ONLY=Takeover)
 	@go test -v -run '^$$' -bench '$(or $(ONLY),.)' -benchtime 1x -timeout 40m ./test/bench
 
 .PHONY: image

@@ -142,23 +142,45 @@ func BenchmarkWorkflows(b *testing.B) {
 	_, more := compare(b, ownArms(b, inMemory(b)), ", in memory")
 	publish(b, "workflows", "arm | a second | of the bare SDK", append(rows, more...)...)
 	plot(b, "throughput", "Workflows a second, by connections", samples{10, 20, 40, 80}, lines...)
-	publish(b, "profile", "microseconds of a workflow | in the worker | in its sessions", arms[0].profile(b), arms[1].profile(b), arms[2].profile(b))
 }
 
 const ownSessions = `select string_agg(pid::text, ' ') from pg_stat_activity
 	where datname = current_database() and backend_type = 'client backend' and pid <> pg_backend_pid()`
 
-// profile says where the processors' time goes in the middle of one run.
-func (a arm) profile(b *testing.B) string {
-	pid, kill := a.start(b, 3000, 40, "20ms")
-	defer kill()
-	var worker, server, done float64
-	for _, mark := range []int{800, 2500} {
-		a.admin.Await(b, "true", `select count(done) > $1 from shop.orders`, mark)
-		done = number(b, a.admin, `select count(done) from shop.orders`) - done
-		worker, server = processorTime(b, fmt.Sprint(pid))-worker, processorTime(b, a.admin.Text(b, ownSessions))-server
+// guardAs returns a function that makes the statement for a changed guard. With two empty texts it is the guard as it is now.
+func guardAs(t testing.TB, o *harness.Observer) func(old, changed string) string {
+	guard := o.Text(t, `select pg_get_functiondef('workflow_coordination.guard_write()'::regprocedure)`)
+	return func(old, changed string) string { return strings.ReplaceAll(guard, old, changed) }
+}
+
+// The last arm shows how much of a transaction's cost is the fence. A worker refuses to start with such a guard, so it gets it afterwards.
+func BenchmarkProfile(b *testing.B) {
+	arms := ownArms(b, newServer(b))
+	arms = append(arms, arms[2])
+	arms[3].name += ", guard that returns at once"
+	guard, worker := guardAs(b, arms[3].admin), make([]samples, len(arms))
+	server := interleave(3, len(arms), func(i int) float64 {
+		a := arms[i]
+		pid, kill := a.start(b, 2500, 40, "20ms")
+		defer kill()
+		if a.admin.Await(b, "true", `select count(done) > 0 from shop.orders`); i == 3 {
+			a.admin.Exec(b, guard("\nbegin", "\nbegin return null;"))
+			defer a.admin.Exec(b, guard("", ""))
+		}
+		var own, sessions, done float64
+		for _, mark := range []int{700, 2200} {
+			a.admin.Await(b, "true", `select count(done) > $1 from shop.orders`, mark)
+			done = number(b, a.admin, `select count(done) from shop.orders`) - done
+			own, sessions = processorTime(b, fmt.Sprint(pid))-own, processorTime(b, a.admin.Text(b, ownSessions))-sessions
+		}
+		worker[i] = append(worker[i], 1e6*own/done)
+		return 1e6 * sessions / done
+	})
+	var rows []string
+	for i, a := range arms {
+		rows = append(rows, fmt.Sprintf("%s | %.0f | %.0f", a.name, worker[i].median(), server[i].median()))
 	}
-	return fmt.Sprintf("%s | %.0f | %.0f", a.name, 1e6*worker/done, 1e6*server/done)
+	publish(b, "profile", "microseconds of a workflow | in the worker | in its sessions", rows...)
 }
 
 // inserted has samples for four arms: unguarded, guarded, and two guards that are unsafe.
@@ -176,12 +198,11 @@ func inserts(t testing.TB, server *postgres.Server, rounds, connections int) ins
 	first, second := harness.Start(t, environ), harness.Start(t, environ)
 	first.AwaitReady(t)
 	second.AwaitReady(t)
-	guard := o.Text(t, `select pg_get_functiondef('workflow_coordination.guard_write()'::regprocedure)`)
+	guard := guardAs(t, o)
 	const trigger = `; alter table shop.orders %s trigger workflow_lease_guard; truncate shop.orders`
 	arms := []string{
-		fmt.Sprintf(trigger, "disable"), guard + fmt.Sprintf(trigger, "enable"),
-		strings.ReplaceAll(guard, "for key share", "") + fmt.Sprintf(trigger, "enable"),
-		strings.Replace(guard, "\nbegin", "\nbegin return null;", 1) + fmt.Sprintf(trigger, "enable"),
+		fmt.Sprintf(trigger, "disable"), guard("", "") + fmt.Sprintf(trigger, "enable"),
+		guard("for key share", "") + fmt.Sprintf(trigger, "enable"), guard("\nbegin", "\nbegin return null;") + fmt.Sprintf(trigger, "enable"),
 	}
 	renewer := d.As(t, executor)
 	var writers []*pgx.Conn
@@ -267,35 +288,35 @@ func BenchmarkIdle(b *testing.B) {
 	last(70 * time.Second) // plans are cached after five uses, and pools close what the start needed
 	arms[0].admin.Exec(b, `select pg_stat_statements_reset()`)
 	before := map[string]float64{}
-	// since is the processor time of an arm's worker and sessions since the last call. One that has ended meanwhile was not used.
-	since := func(i int) (seconds float64, sessions int) {
-		processes := append(strings.Fields(arms[i].admin.Text(b, ownSessions)), fmt.Sprint(pids[i]))
+	// since is the share of a core, in per cent, that processes used since the last call. A session that has ended meanwhile was not used.
+	since := func(processes ...string) (share float64) {
 		for _, pid := range processes {
 			now := processorTime(b, pid)
-			seconds, before[pid] = seconds+now-before[pid], now
+			share, before[pid] = share+100*(now-before[pid])/window, now
 		}
-		return seconds, len(processes) - 1
+		return share
 	}
-	for i := range arms {
-		since(i)
+	for i, a := range arms {
+		since(append(strings.Fields(a.admin.Text(b, ownSessions)), fmt.Sprint(pids[i]))...)
 	}
 	last(window * time.Second)
-	var all [3][3]samples // the SDK, Kesita and their difference; statements, processor and connections
+	var all [3][5]samples // the SDK, Kesita and their difference; the columns of the table
 	for i, a := range arms {
-		seconds, sessions := since(i)
+		sessions := strings.Fields(a.admin.Text(b, ownSessions))
+		worker, server := since(fmt.Sprint(pids[i])), since(sessions...)
 		calls := number(b, a.admin, `select sum(calls) from pg_stat_statements s join pg_database d on d.oid = s.dbid where datname = current_database()`)
-		for j, v := range []float64{calls / window, 100 * seconds / window, float64(sessions)} {
+		for j, v := range []float64{calls / window, float64(len(sessions)), worker + server, worker, server} {
 			if all[i%2][j] = append(all[i%2][j], v); i%2 == 1 {
 				all[2][j] = append(all[2][j], v-all[0][j][i/2])
 			}
 		}
 	}
 	var rows []string
-	for i, name := range []string{"the SDK alone", "Kesita", "the difference"} {
-		rows = append(rows, fmt.Sprintf("%s | %s | %s | %.0f", name, all[i][0], all[i][1], all[i][2].median()))
+	for i, name := range []string{"the SDK alone", "Kesita", "the difference within a pair"} {
+		rows = append(rows, fmt.Sprintf("%s | %s | %.1f | %s | %.2f | %.2f", name, all[i][0], all[i][1].median(), all[i][2], all[i][3].median(), all[i][4].median()))
 	}
-	publish(b, "idle", "idle worker | statements a second | % of a core, with its sessions | connections", rows...)
-	publish(b, "statements", "Kesita's statements | a second | microseconds each", strings.Split(arms[1].admin.Text(b, idleProfile, window), "\n")...)
+	publish(b, "idle", "idle worker | statements a second | connections | % of a core | in the worker | in its sessions", rows...)
+	publish(b, "statements", "Kesita's statements | a second | microseconds of execution", strings.Split(arms[1].admin.Text(b, idleProfile, window), "\n")...)
 }
 
 const idleProfile = `select string_agg(format('%s | %s | %s', name, round(calls / $1::integer, 1), round(1000 * ms / calls)), E'\n' order by calls desc, name)

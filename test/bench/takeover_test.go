@@ -90,7 +90,7 @@ func (c crew) lose(peers int, how loss) float64 {
 }
 
 func TestTheWorkOfAKilledWorkerDoesNotWaitForItsLease(t *testing.T) {
-	require.Less(t, newCrew(t, newServer(t)).lose(1, kill), timing.Production().Watchdog.Seconds())
+	require.Less(t, newCrew(t, newServer(t)).lose(1, kill), 10.0, "three seconds, and room for a busy machine")
 }
 
 // sideBySide calls one for each of eight crews, and returns all that they measured.
