@@ -1,4 +1,4 @@
-# Rules for the language, all of them; `make tflint` runs them. Those for azurerm are a plugin that is downloaded: where GitHub
+# Rules for the language, all of them; `make style` runs them. Those for azurerm are a plugin that is downloaded: where GitHub
 # answers, add `plugin "azurerm"` with its source and version, and run `tflint --init`. The provider's own schema is checked by
 # `terraform validate`.
 config {

@@ -18,7 +18,7 @@ import (
 	"github.com/kesita/platform/test/harness/fixture"
 )
 
-// A business pool that leads anywhere else than the registry is refused, and so is what only looks the same.
+// A business pool that leads anywhere else than the lease is refused, and so is what only looks the same.
 func TestABusinessPoolLeadsWhereTheRegistryIs(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)

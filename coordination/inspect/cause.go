@@ -178,7 +178,7 @@ func unregistered(s *journal.Situation) answer {
 	a := answer{
 		cause: CauseOwnerNotRegistered,
 		why:   "it was claimed by something that is no executor of this database, or whose registration is gone",
-		move:  "make sure that no such process runs; then a tombstone for its ID lets the next scan take the work over",
+		move:  "make sure that no such process runs; then a revoked lease for its ID lets the next scan take the work over",
 	}
 	if looksLikeExecutor(s.Workflow.ExecutorID) {
 		a.command = "kesita executors revoke " + s.Workflow.ExecutorID + " --force"

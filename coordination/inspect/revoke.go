@@ -34,7 +34,7 @@ type Revocation struct {
 	Before *journal.LeaseRow `json:"-"`
 	// Cause is expired, revoked or released: what the executor was when its work was moved.
 	Cause string `json:"cause"`
-	// Buried: the registry did not know it, and has its tombstone now.
+	// Buried: the registry did not know it, and has a revoked lease for it now.
 	Buried bool `json:"buried"`
 	// Reenqueued, Held and Quarantined are what became of its workflows.
 	Reenqueued  int      `json:"reenqueued"`

@@ -11,21 +11,21 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// ErrEndpoint marks a connection string that leads elsewhere than the registry. Match with errors.Is.
-var ErrEndpoint = errors.New("endpoint differs from the registry's")
+// ErrEndpoint marks a connection string that leads elsewhere than the lease's own. Match with errors.Is.
+var ErrEndpoint = errors.New("endpoint differs from the lease's")
 
 // ErrPlaintext marks a connection that would cross a network to a server that proves nothing.
 var ErrPlaintext = errors.New("connection needs sslmode=verify-full")
 
 // sameEndpoint returns nil when both configurations lead to the same database by the same host names and ports, in
 // the same order. Credentials may differ. Two names of one host are refused: nobody can prove that they are one.
-func sameEndpoint(registry, other *pgx.ConnConfig) error {
-	if registry.Database != other.Database {
-		return fmt.Errorf("%w: database %q, registry %q", ErrEndpoint, other.Database, registry.Database)
+func sameEndpoint(control, other *pgx.ConnConfig) error {
+	if control.Database != other.Database {
+		return fmt.Errorf("%w: database %q, lease in %q", ErrEndpoint, other.Database, control.Database)
 	}
-	want, got := addresses(registry), addresses(other)
+	want, got := addresses(control), addresses(other)
 	if !slices.Equal(want, got) {
-		return fmt.Errorf("%w: %s, registry %s", ErrEndpoint, strings.Join(got, ","), strings.Join(want, ","))
+		return fmt.Errorf("%w: %s, lease at %s", ErrEndpoint, strings.Join(got, ","), strings.Join(want, ","))
 	}
 	return nil
 }

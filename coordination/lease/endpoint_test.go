@@ -11,14 +11,14 @@ import (
 	"github.com/kesita/platform/test/harness/fixture"
 )
 
-// The business pool leads where the registry is, or there is none.
+// The business pool leads where the lease is, or there is none.
 func TestSameEndpoint(t *testing.T) {
 	t.Parallel()
 	const full = "?sslmode=verify-full"
 	cases := []struct {
-		name            string
-		registry, other string
-		same            bool
+		name           string
+		control, other string
+		same           bool
 	}{
 		{"the same", "postgres://u:p@db.example:5432/shop" + full, "postgres://u:p@db.example:5432/shop" + full, true},
 		{"other credentials", "postgres://u:p@db.example/shop" + full, "postgres://v:q@db.example:5432/shop" + full, true},
@@ -45,8 +45,8 @@ func TestSameEndpoint(t *testing.T) {
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			there := lease.SameEndpoint(parse(t, c.registry), parse(t, c.other))
-			back := lease.SameEndpoint(parse(t, c.other), parse(t, c.registry))
+			there := lease.SameEndpoint(parse(t, c.control), parse(t, c.other))
+			back := lease.SameEndpoint(parse(t, c.other), parse(t, c.control))
 			if c.same {
 				require.NoError(t, there)
 				require.NoError(t, back)
@@ -103,7 +103,7 @@ func TestCheckTransport(t *testing.T) {
 // A pool is refused before its first connection, with the same sentinels.
 func TestOpenRefusesAForeignEndpointBeforeItConnects(t *testing.T) {
 	t.Parallel()
-	registry := parse(t, "postgres://u@127.0.0.1:1/shop?sslmode=disable")
+	control := parse(t, "postgres://u@127.0.0.1:1/shop?sslmode=disable")
 	id := lease.Identity{ExecutorID: uuid.New(), Timing: fixture.Timing()}
 	for url, want := range map[string]error{
 		"postgres://u@127.0.0.1:2/shop?sslmode=disable":       lease.ErrEndpoint,
@@ -113,10 +113,10 @@ func TestOpenRefusesAForeignEndpointBeforeItConnects(t *testing.T) {
 		"postgres://u@db.example:1/shop?sslmode=verify-full":  lease.ErrEndpoint,
 		"postgres://u@127.0.0.1:1,[::1]:1/shop?sslmode=allow": lease.ErrEndpoint,
 	} {
-		_, err := lease.OpenPool(t.Context(), registry, id, url, 1)
+		_, err := lease.OpenPool(t.Context(), control, id, url, 1)
 		require.ErrorIs(t, err, want, url)
 	}
-	_, err := lease.OpenPool(t.Context(), registry, id, "postgres://u:secret@127.0.0.1:x/shop", 1)
+	_, err := lease.OpenPool(t.Context(), control, id, "postgres://u:secret@127.0.0.1:x/shop", 1)
 	require.Error(t, err)
 	require.NotContains(t, err.Error(), "secret")
 }

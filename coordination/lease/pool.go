@@ -16,14 +16,14 @@ type Pool struct {
 	pool *pgxpool.Pool
 }
 
-// OpenPool returns a pool to url, which must lead to the same database as registry: one lease cannot fence two. It does not wait
+// OpenPool returns a pool to url, which must lead to the same database as control: one lease cannot fence two. It does not wait
 // for the database; the first use does.
-func OpenPool(ctx context.Context, registry *pgx.ConnConfig, id Identity, url string, maxConns int32) (*Pool, error) {
+func OpenPool(ctx context.Context, control *pgx.ConnConfig, id Identity, url string, maxConns int32) (*Pool, error) {
 	config, err := id.PoolConfig(url, maxConns)
 	if err != nil {
 		return nil, err
 	}
-	if err := sameEndpoint(registry, config.ConnConfig); err != nil {
+	if err := sameEndpoint(control, config.ConnConfig); err != nil {
 		return nil, err
 	}
 	pool, err := pgxpool.NewWithConfig(ctx, config)

@@ -17,10 +17,10 @@ import (
 func TestASessionOnAReadOnlyNodeIsReplaced(t *testing.T) {
 	t.Parallel()
 	d := fixture.New(t)
-	registry, err := pgx.ParseConfig(d.WorkerURL)
+	control, err := pgx.ParseConfig(d.WorkerURL)
 	require.NoError(t, err)
 	id := d.Executor(t, time.Hour.Milliseconds())
-	pool, err := lease.OpenPool(t.Context(), registry, lease.Identity{ExecutorID: id, Timing: fixture.Timing()}, d.WorkerURL, 1)
+	pool, err := lease.OpenPool(t.Context(), control, lease.Identity{ExecutorID: id, Timing: fixture.Timing()}, d.WorkerURL, 1)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 	h := acquire(t, d, d.WorkerURL)

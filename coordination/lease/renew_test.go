@@ -46,9 +46,9 @@ func aSlowAnswerDoesNotExtendTheDeadline(t *testing.T, d *fixture.Database) {
 // The renewal has a connection of its own: every other one of this worker is in use.
 func anExhaustedWorkerStillRenews(t *testing.T, d *fixture.Database) {
 	h := acquire(t, d, d.WorkerURL)
-	registry, err := pgx.ParseConfig(d.WorkerURL)
+	control, err := pgx.ParseConfig(d.WorkerURL)
 	require.NoError(t, err)
-	business, err := lease.OpenPool(t.Context(), registry, lease.Identity{ExecutorID: h.id, Timing: limits()}, d.WorkerURL, 4)
+	business, err := lease.OpenPool(t.Context(), control, lease.Identity{ExecutorID: h.id, Timing: limits()}, d.WorkerURL, 4)
 	require.NoError(t, err)
 	t.Cleanup(business.Close)
 	for i := range 4 {

@@ -98,6 +98,7 @@ func took(d time.Duration) string {
 func moved(action, cause string, lost uuid.UUID) string {
 	what := cmp.Or(map[string]string{
 		"reenqueued": "put back", "returned": "put back", "held": "held back", "granted": "given all attempts back",
+		"acquitted": "given back the attempts that it lost by no fault of its own",
 	}[action], action)
 	switch {
 	case cause == "expired":
