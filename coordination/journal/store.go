@@ -24,7 +24,7 @@ type Store interface {
 type Tx interface {
 	// SQL is the database's transaction; nil in memory.
 	SQL() pgx.Tx
-	// Record writes a checkpoint, as the last thing in a transaction: when it succeeds, nothing can roll that back. Errors: ErrTaken,
+	// Record writes a checkpoint, as the last thing in a transaction: it may send the commit with it. Errors: ErrTaken,
 	// ErrRecorded; those of the commit are returned by Transact.
 	Record(ctx context.Context, id string, step int, r Record) error
 	// Suspend gives the workflow's claim back until the wait is over. Errors: ErrTaken, ErrRecorded.
