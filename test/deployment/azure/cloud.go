@@ -56,8 +56,6 @@ type Options struct {
 	Run bool
 	// Pace scales the waits of replicas: probes, pauses, grace. Zero is 1.
 	Pace float64
-	// Patience is how long a new revision may take to be ready. Zero is Container Apps' own, scaled by Pace.
-	Patience time.Duration
 	// Speed is how much faster than the machine's the clock of the alerts runs. Zero: rules are
 	// evaluated only when a test calls Alerts.Evaluate.
 	Speed float64
@@ -111,9 +109,7 @@ func (c *Cloud) open(options Options) error {
 	if options.Run {
 		c.Databases = database.New(c.signer)
 		c.node = replica.NewNode(c.dir, c.authorities())
-		c.Apps = revision.New(revision.Options{
-			Gates: c.gates, Node: c.node, Pace: options.Pace, Patience: options.Patience, Console: c.write,
-		})
+		c.Apps = revision.New(revision.Options{Gates: c.gates, Node: c.node, Pace: options.Pace, Console: c.write})
 		wanted.HasTable = func(workspace, table string) bool { return len(c.Console.Tables(workspace)[table].Rows) > 0 }
 		wanted.Apps, wanted.Servers = c.Apps, c.Databases
 	}

@@ -170,7 +170,7 @@ func app(environment string) armappcontainers.ContainerApp {
 					Env:       []*armappcontainers.EnvironmentVar{{Name: new("DATABASE_URL"), SecretRef: new("database-url")}},
 					Probes: []*armappcontainers.ContainerAppProbe{
 						probe(armappcontainers.TypeStartup, "/health/live", 240), probe(armappcontainers.TypeLiveness, "/health/live", 30),
-						probe(armappcontainers.TypeReadiness, "/health/ready", 3),
+						probe(armappcontainers.TypeReadiness, "/health/ready", 48),
 					},
 				}},
 			},

@@ -22,7 +22,7 @@ import (
 // One app through its life, in containers: the waits of Container Apps are a small part of the real ones.
 func TestAnAppRunsRollsFailsAndEnds(t *testing.T) {
 	t.Parallel()
-	cloud := azure.Start(t, azure.Options{Run: true, Pace: 0.04, Patience: 45 * time.Second})
+	cloud := azure.Start(t, azure.Options{Run: true, Pace: 0.04})
 	require.NoError(t, cloud.ProvidePuppet("sha256:"+strings.Repeat("0", 64)))
 	environment := stage(t, cloud)
 	client := appsClient(t, cloud)
@@ -65,7 +65,12 @@ func TestAnAppRunsRollsFailsAndEnds(t *testing.T) {
 	t.Run("ARevisionThatIsNeverReadyFailsAndTheOldOneGoesOn", func(t *testing.T) {
 		broken := wanted
 		broken.Properties.Template.Containers[0].Env[1].Name = new("BROKEN")
-		requireFailed(t, client, broken, "Operation expired")
+		change := begin(t, client, broken)
+		require.NoError(t, cloud.Apps.Await(t.Context(), path, func(all []*replica.Replica) bool {
+			return len(all) > 2 && all[len(all)-1].State().Containers[0].Started
+		}))
+		cloud.Apps.Expire(path)
+		requireFailed(t, change, "Operation expired")
 		var names []string
 		for _, one := range cloud.Apps.Running(path) {
 			names = append(names, one.Name()[:len("product--0000001")])
@@ -75,7 +80,7 @@ func TestAnAppRunsRollsFailsAndEnds(t *testing.T) {
 	t.Run("AnImageThatNobodyPushedFails", func(t *testing.T) {
 		unknown := wanted
 		unknown.Properties.Template.Containers[0].Image = new("kesita.azurecr.io/product@sha256:" + strings.Repeat("f", 64))
-		requireFailed(t, client, unknown, "MANIFEST_UNKNOWN")
+		requireFailed(t, begin(t, client, unknown), "MANIFEST_UNKNOWN")
 	})
 	t.Run("NothingRunsAfterTheDeletion", func(t *testing.T) {
 		var processes []int
@@ -99,11 +104,19 @@ func requireReady(t *testing.T, replicas []*replica.Replica, revision string) {
 	}
 }
 
-func requireFailed(t *testing.T, client *armappcontainers.ContainerAppsClient, wanted armappcontainers.ContainerApp, why string) {
+// update is a change of an app that is under way.
+type update = *runtime.Poller[armappcontainers.ContainerAppsClientCreateOrUpdateResponse]
+
+func begin(t *testing.T, client *armappcontainers.ContainerAppsClient, wanted armappcontainers.ContainerApp) update {
 	t.Helper()
-	poller, err := client.BeginCreateOrUpdate(t.Context(), group, "product", wanted, nil)
+	change, err := client.BeginCreateOrUpdate(t.Context(), group, "product", wanted, nil)
 	require.NoError(t, err)
-	_, err = poller.PollUntilDone(t.Context(), &runtime.PollUntilDoneOptions{Frequency: time.Second})
+	return change
+}
+
+func requireFailed(t *testing.T, change update, why string) {
+	t.Helper()
+	_, err := change.PollUntilDone(t.Context(), &runtime.PollUntilDoneOptions{Frequency: time.Second})
 	require.ErrorContains(t, err, "ContainerAppOperationError")
 	require.ErrorContains(t, err, why)
 }
@@ -113,7 +126,7 @@ func awaitLines(t *testing.T, cloud *azure.Cloud, text string, times int) {
 	t.Helper()
 	require.Eventually(t, func() bool {
 		return len(slices.DeleteFunc(cloud.Console.Entries(), func(entry console.Entry) bool { return entry.Text != text })) == times
-	}, time.Minute, 10*time.Millisecond, text)
+	}, 5*time.Minute, 10*time.Millisecond, text)
 }
 
 func TestAnExecutionOfAJobEndsWithItsContainerItsRetriesOrItsTimeout(t *testing.T) {

@@ -55,8 +55,7 @@ func hasty(t *testing.T, product string) *site {
 	t.Helper()
 	pinned := fmt.Sprint("TIMING=", 1.0/workerHaste)
 	images := merged(release(pinned), map[string]staging.Image{"product": {Program: product, Pinned: []string{pinned}}})
-	// What a start computes is not faster: five deployments start at a time.
-	s := open(t, azure.Options{Run: true, Pace: 1.0 / workerHaste, Patience: patience, Speed: haste}, images)
+	s := open(t, azure.Options{Run: true, Pace: 1.0 / workerHaste, Speed: haste}, images)
 	s.lay(t)
 	s.apply(t)
 	return s

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	patience = 60 * time.Second
+	patience = 5 * time.Minute // for the engine to start or to end, also on a starved machine
 	poll     = 100 * time.Millisecond
 )
 

@@ -13,6 +13,7 @@ import (
 	"runtime"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // publicPostgres is used where the engine can pull it.
@@ -35,7 +36,7 @@ func (e *Engine) Postgres(ctx context.Context) (string, error) {
 	if _, err := e.ImageID(ctx, publicPostgres); err == nil {
 		return publicPostgres, nil
 	}
-	limited, cancel := context.WithTimeout(ctx, patience)
+	limited, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	if _, err := e.Docker(limited, "pull", "--quiet", publicPostgres); err == nil {
 		return publicPostgres, nil

@@ -7,13 +7,14 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kesita/platform/test/deployment/azure/arm"
 	"github.com/kesita/platform/test/deployment/azure/replica"
 )
 
-// patience is how long Container Apps waits for a new revision to be ready.
+// patience is how long Container Apps waits for a new revision to be ready. No pace scales it: containers start no faster.
 const patience = 10 * time.Minute
 
 // Options say what apps run in.
@@ -22,10 +23,8 @@ type Options struct {
 	Gates func() map[string]string
 	// Node runs the replicas.
 	Node *replica.Node
-	// Pace scales every wait; zero is 1.
+	// Pace scales the waits of replicas; zero is 1.
 	Pace float64
-	// Patience is how long a new revision may take to be ready; zero is Container Apps' own, at this pace.
-	Patience time.Duration
 	// Console takes what the containers write, with the app's and the environment's path.
 	Console func(app, environment, revision string, line replica.Line)
 }
@@ -55,15 +54,13 @@ type revision struct {
 	replicas []*replica.Replica
 	active   bool
 	failure  string
+	expired  atomic.Bool
 }
 
 // New makes a runtime that runs nothing.
 func New(options Options) *Runtime {
 	if options.Pace == 0 {
 		options.Pace = 1
-	}
-	if options.Patience == 0 {
-		options.Patience = time.Duration(float64(patience) * options.Pace)
 	}
 	return &Runtime{options: options, images: map[string]Image{}, apps: map[string]*app{}, changed: make(chan struct{})}
 }
@@ -167,16 +164,29 @@ func (r *Runtime) notify() {
 }
 
 func (r *Runtime) awaitReady(ctx context.Context, started *revision) error {
-	ctx, cancel := context.WithTimeout(ctx, r.options.Patience)
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	var problem error
-	if r.Await(ctx, "", func([]*replica.Replica) bool { problem = unready(started); return problem == nil }) == nil {
+	_ = r.Await(ctx, "", func([]*replica.Replica) bool { // however the wait ends, the problem is the answer
+		problem = unready(started)
+		return problem == nil || started.expired.Load()
+	})
+	if problem == nil {
 		return nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	started.failure = problem.Error()
 	return fmt.Errorf("Operation expired: %w", problem) //nolint:staticcheck // as Azure words it
+}
+
+// Expire gives up the wait for an app's newest revision now, as if its ten minutes had passed.
+func (r *Runtime) Expire(path string) {
+	r.mu.Lock()
+	revisions := r.apps[strings.ToLower(path)].revisions
+	r.mu.Unlock()
+	revisions[len(revisions)-1].expired.Store(true)
+	r.notify()
 }
 
 // unready says which replica is not ready, and why.
