@@ -147,7 +147,7 @@ func (s *scenario) patience() time.Duration {
 	return timing.Production().StepSettle + 2*s.timing.TakeoverBound()
 }
 
-// interrupt takes a worker of each service out in the middle of its work: the product's is killed, the corpus' frozen. The
+// interrupt takes a worker of each service out in the middle of its work: the corpus' is frozen, the product's killed. The
 // provider has kept its answers back since before the work was submitted, so nothing moves until this is done.
 func (s *scenario) interrupt(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, s.patience(), errors.New("no worker got to the middle of its work in time"))
@@ -160,7 +160,7 @@ func (s *scenario) interrupt(ctx context.Context) error {
 	for _, w := range workers {
 		s.ended[w.name] = w.ended
 	}
-	for _, svc := range s.services {
+	for _, svc := range slices.Backward(s.services) { // the kill comes last, so that its takeover is told when it happens
 		if err := s.interruptOne(ctx, svc); err != nil {
 			return fmt.Errorf("%s: %w", svc.Name, err)
 		}

@@ -78,6 +78,8 @@ type Executor struct {
 	Worker                string
 	State                 string
 	HeartbeatAt, ExpireAt time.Time
+	// Early says that a peer brought ExpireAt forward, because the executor's connections were gone.
+	Early bool
 	// RevokedAt is zero, and RevokedBy empty, until a peer revoked it.
 	RevokedAt time.Time
 	RevokedBy string

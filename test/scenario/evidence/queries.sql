@@ -5,7 +5,7 @@ select clock_timestamp()
 
 -- name: executors
 -- Every process life of this database's application.
-select e.executor_id::text, e.state, e.heartbeat_at, e.expires_at, e.revoked_at, coalesce(e.revoked_by::text, '')
+select e.executor_id::text, e.state, e.heartbeat_at, e.expires_at, e.vanished is not null, e.revoked_at, coalesce(e.revoked_by::text, '')
   from workflow_coordination.executor e
 
 -- name: takeovers

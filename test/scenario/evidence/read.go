@@ -42,7 +42,7 @@ func (s *Service) Read(ctx context.Context, db journal.Connection, since time.Ti
 	executors, err := query(ctx, db, queries.Get("executors"), func(row pgx.CollectableRow) (Executor, error) {
 		var e Executor
 		var revoked *time.Time
-		err := row.Scan(&e.ID, &e.State, &e.HeartbeatAt, &e.ExpireAt, &revoked, &e.RevokedBy)
+		err := row.Scan(&e.ID, &e.State, &e.HeartbeatAt, &e.ExpireAt, &e.Early, &revoked, &e.RevokedBy)
 		if revoked != nil {
 			e.RevokedAt = *revoked
 		}

@@ -40,7 +40,11 @@ func (s *Service) Timeline(held journal.History) []Event {
 	}
 	tell(s.Loss.At, how, lost, fmt.Sprintf("step %d was under way", len(held.Checkpoints)+1))
 	if executor, known := s.Executors[s.Loss.ExecutorID]; known {
-		tell(executor.ExpireAt, "lease expired", lost, fmt.Sprintf("last renewed at %+.2f s", executor.HeartbeatAt.Sub(s.Loss.At).Seconds()))
+		end := "lease expired"
+		if executor.Early {
+			end = "no connection left"
+		}
+		tell(executor.ExpireAt, end, lost, fmt.Sprintf("last renewed at %+.2f s", executor.HeartbeatAt.Sub(s.Loss.At).Seconds()))
 		tell(executor.RevokedAt, "lease revoked", s.worker(executor.RevokedBy), "")
 	}
 	for _, move := range s.lost(held.WorkflowID) {

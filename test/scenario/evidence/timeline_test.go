@@ -23,6 +23,15 @@ func TestATimelineHasEveryStationInOrderRelativeToTheLoss(t *testing.T) {
 	}, s.Timeline(s.Loss.Held[0]))
 }
 
+func TestAnEarlyTakeoverIsNotCalledAnExpiry(t *testing.T) {
+	t.Parallel()
+	s := goodRun().Services[0]
+	lost := s.Executors[s.Loss.ExecutorID]
+	lost.Early = true
+	s.Executors[lost.ID] = lost
+	require.Equal(t, "no connection left", s.Timeline(s.Loss.Held[0])[4].What)
+}
+
 func TestATimelineDoesNotTellWhatDidNotHappen(t *testing.T) {
 	t.Parallel()
 	s := goodRun().Services[0]
