@@ -12,7 +12,7 @@ PROGRAMS := ./cmd/kesita/command ./cmd/provider/...
 # What make test runs. The suite comes first: it waits for leases while the others compute.
 QUICK := ./test/failure/suite ./worker/... ./coordination/... $(PROGRAMS) ./test/harness/run ./test/scenario ./test/scenario/evidence
 # But for these, which measure costs, make crowds, try every hole, compile programs or need setpriv: make check runs them.
-SLOW := ^Test(TheCostOf|ABurstOf|AWeakenedGuardIsFoundByTrying|AHoleInTheFence|TheGuidesTestPasses|ARealWorkerTellsOfWork|TheDocumentsOfASubfolder|.*HoweverBusy)|^TestRecovery$$/^TenThousand
+SLOW := ^Test(TheCostOf|ABurstOf|AWeakenedGuardIsFoundByTrying|AHoleInTheFence|TheGuides|ARealWorkerTellsOfWork|TheDocumentsOfASubfolder|.*HoweverBusy)|^TestRecovery$$/^TenThousand
 # The tests of these are about SQL, about functions of one goroutine, or about programs that are compiled without the race detector.
 # It would only run them again; it sees this code in the tests of the packages that use it.
 SERIAL := $(addprefix ./coordination/,event inspect journal pgerr sqlfile timing workflow/workflowtest) ./cmd/provider/extract \

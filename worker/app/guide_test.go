@@ -1,6 +1,7 @@
 package app_test
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -87,4 +88,41 @@ func TestTheGuideWorks(t *testing.T) {
 	}, patience, poll)
 	worker.signal(t, syscall.SIGTERM)
 	require.Equal(t, 0, worker.wait(t).code)
+}
+
+// Step 5, with the two changes that it asks for and its own commands. All but the console, which does not end.
+func TestTheGuidesFailureIsFoundAndRetried(t *testing.T) {
+	t.Parallel()
+	p, folder := migrated(t), t.TempDir()
+	service, err := filepath.Abs("testdata/worker/invoices/service.go")
+	require.NoError(t, err)
+	text, err := os.ReadFile(service)
+	require.NoError(t, err)
+	changed, overlay := filepath.Join(folder, "service.go"), filepath.Join(folder, "overlay.json")
+	require.NoError(t, os.WriteFile(changed, []byte(strings.NewReplacer("14*24*time.Hour", "time.Second", "Tries(20)", "Tries(2)").Replace(string(text))), 0o600))
+	require.NoError(t, os.WriteFile(overlay, fmt.Appendf(nil, `{"Replace": {%q: %q}}`, service, changed), 0o600))
+	out, err := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-overlay", overlay, "-o", folder, "./testdata/cmd/invoices", module+"cmd/kesita").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+
+	worker := launch(t, filepath.Join(folder, "invoices"), p.worker(calm))
+	worker.awaitStatus(t, "ready", 200)
+	runAPI(t, p.url("api"), "later", "2026-0003")
+	failed := func() bool {
+		return p.text(t, `select status from dbos.workflow_status where workflow_uuid = 'chase/2026-0003'`) == "ERROR"
+	}
+	require.Eventually(t, failed, patience, poll)
+	worker.signal(t, syscall.SIGTERM)
+	require.Equal(t, 0, worker.wait(t).code)
+
+	page, err := os.ReadFile(guide)
+	require.NoError(t, err)
+	var said strings.Builder
+	for _, line := range regexp.MustCompile(`(?m)^go run \./cmd/kesita ([^#\n]+)$`).FindAllStringSubmatch(string(page), -1) {
+		command := exec.CommandContext(t.Context(), filepath.Join(folder, "kesita"), strings.Fields(line[1])...)
+		command.Env = []string{"DATABASE_URL=" + p.url("reader"), "OPERATOR_DATABASE_URL=" + p.url("owner")}
+		command.Stdout, command.Stderr = &said, &said
+		require.NoError(t, command.Run(), "%s: %s", line[0], &said)
+	}
+	require.Regexp(t, `(?s)chase/2026-0003.*cause +failed.*mail\.example`, said.String())
+	require.False(t, failed(), "it waits for a worker again")
 }

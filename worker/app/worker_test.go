@@ -18,17 +18,19 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/leak"
 	"github.com/kesita/platform/test/harness/postgres"
 	"github.com/kesita/platform/worker/migrate"
 )
 
 const (
-	patience = 60 * time.Second
-	poll     = 20 * time.Millisecond
+	poll = 20 * time.Millisecond
 	// password is in every connection string: no output may hold it.
 	password = leak.Word
 )
+
+var patience = harness.Patience()
 
 // binaries are the programs of the guide, built once for this test binary.
 var binaries struct {
@@ -167,7 +169,12 @@ type ended struct {
 
 func start(t testing.TB, environ []string, args ...string) *process {
 	t.Helper()
-	p := &process{command: exec.Command(program(t, "worker"), args...), stdout: &output{}, stderr: &output{}, done: make(chan struct{})}
+	return launch(t, program(t, "worker"), environ, args...)
+}
+
+func launch(t testing.TB, path string, environ []string, args ...string) *process {
+	t.Helper()
+	p := &process{command: exec.Command(path, args...), stdout: &output{}, stderr: &output{}, done: make(chan struct{})}
 	p.command.Env, p.command.Stdout, p.command.Stderr = environ, p.stdout, p.stderr
 	require.NoError(t, p.command.Start())
 	go func() {

@@ -26,7 +26,7 @@ import (
 	"github.com/kesita/platform/worker/product/task"
 )
 
-// office is the product service with its provider, for the pages of docs/tasks.
+// office is the product service with its provider, for docs/operations.md and the pages of docs/tasks.
 type office struct {
 	*scene
 	db       producttest.Service
@@ -109,6 +109,23 @@ func TestTheCommandsOfThePageOnTasksWork(t *testing.T) {
 	said, err := shell.CombinedOutput()
 	require.NoError(t, err, "%s", said)
 	require.Regexp(t, `(?s)question 1 +Which berth\?.*Ships wait at berth four\..*generation +2.*revision +4\nauthor +a task\n\nThe harbour is open again\.\n$`, string(said))
+}
+
+func TestTheCommandsOfThePageOnOperationsWork(t *testing.T) {
+	t.Parallel()
+	o := newOffice(t)
+	ada := o.db.User(t, "harbour", "ada")
+	o.worker(t).MustStopCleanly(t) // it registers the queue
+	o.environment["WORKFLOW"] = o.db.Submit(t, ada, producttest.Text).WorkflowID
+	execute(t, o.db.URL, `update dbos.workflow_status set status = 'ERROR' where name = 'product.run'`)
+	page, _ := read(t, "../operations")
+	for _, line := range regexp.MustCompile(`(?m)^kesita .*`).FindAllString(page, -1) {
+		said, status := o.command(t, line)
+		require.Empty(t, status, "%s: %s", line, said)
+	}
+	o.await(t, `select status = 'CANCELLED' from dbos.workflow_status where name = 'product.run'`)
+	changes, _ := o.command(t, "kesita log")
+	require.Regexp(t, `(?s)queues resume.*ada: the provider is down +kesita queues pause.*workflows cancel.*workflows retry`, changes)
 }
 
 func TestAPurgeThatExhaustsItsAttemptsStaysInQuarantineAndItsRunbookIsTrue(t *testing.T) {
