@@ -87,7 +87,7 @@ type Holder struct {
 // Turn counts the workflows of one application and version that are held, and those that returned and are on probation.
 type Turn struct{ Held, OnProbation int64 }
 
-// Takeover is one row of what was done with a workflow besides executing it.
+// Takeover is one row of what was done with a workflow besides executing it. The Cause of an early takeover is vanished.
 type Takeover struct {
 	HappenedAt      time.Time  `json:"happened_at"`
 	Cause           string     `json:"cause"`

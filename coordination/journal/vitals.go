@@ -37,7 +37,7 @@ type Vitals struct {
 	UnmovedSince *time.Time
 }
 
-// TakeoverCount is how many executors lost how many workflows, because their lease expired, was revoked or was released.
+// TakeoverCount is how many executors lost how many workflows, because their lease expired, was revoked or was released, or they vanished.
 type TakeoverCount struct {
 	Cause                string
 	Executors, Workflows int64

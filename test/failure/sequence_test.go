@@ -1,6 +1,7 @@
 package failure_test
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 
@@ -45,7 +46,8 @@ func TestTheRecoveryPageShowsWhatHappens(t *testing.T) {
 			o.Open(t, "a")
 			o.AwaitStatus(t, "SUCCESS", "a")
 			sequence.CompareWorkflow(t, d.Connect(t, d.OwnerURL), fault, "a")
-			awaitConsole(t, viewer.Of(t, d), "Nothing is stuck", "a was put back when")
+			why := map[string]string{"early kill": "had no connection left", "stop": "had stopped in order"}[fault]
+			awaitConsole(t, viewer.Of(t, d), "Nothing is stuck", "a was put back when", cmp.Or(why, "had expired"))
 		})
 	}
 	t.Run("poison", func(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/cmd/kesita/console"
+	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/viewer"
 )
@@ -98,6 +99,18 @@ func TestAWorkflowThatSleptWaitsSinceItWoke(t *testing.T) {
 	submitted := ago(time.Minute)
 	s.add(inQueue("orders", "woke").With("created_at", ago(14*24*time.Hour)), inQueue("orders", "behind").With("updated_at", submitted))
 	require.Equal(t, submitted, s.Console.Read(t.Context())[0].Queues[0].WaitingSince.UnixMilli())
+}
+
+func TestAnEarlyTakeoverIsNotCalledAnExpiry(t *testing.T) {
+	t.Parallel()
+	s := newScene(t)
+	s.lose("early", 1)
+	s.exec(`update workflow_coordination.executor set vanished = 'gone' where state = 'revoked'`)
+	s.lose("late", 1)
+	assert.Regexp(t, `late was put back when the lease of \w+ had expired.* early was put back when \w+ had no connection left`, s.Get(t, "/").Text("takeovers"))
+	assert.Regexp(t, `Put back when \w+ had no connection left`, s.Get(t, "/workflow?id=early").Text("history"))
+	assert.Subset(t, s.Console.Read(t.Context())[0].Takeovers,
+		[]journal.TakeoverCount{{Cause: "expired", Executors: 1, Workflows: 1}, {Cause: "vanished", Executors: 1, Workflows: 1}})
 }
 
 func TestAWorkflowHasItsExplanationAndItsTimeline(t *testing.T) {

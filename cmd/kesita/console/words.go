@@ -103,6 +103,8 @@ func moved(action, cause string, lost uuid.UUID) string {
 	switch {
 	case cause == "expired":
 		return what + " when the lease of " + executor(lost) + " had expired"
+	case cause == "vanished":
+		return what + " when " + executor(lost) + " had no connection left"
 	case cause == "revoked":
 		return what + " when " + executor(lost) + " was revoked"
 	case cause == "released":

@@ -127,7 +127,7 @@ func (s *story) history() []event {
 	for _, t := range slices.Backward(s.Takeovers) {
 		e := event{At: t.HappenedAt, What: strings.TrimSuffix(sentence(moved(t.Action, t.Cause, t.LostExecutor)), "."), Note: "with " + count(t.Checkpoints, "saved step", "saved steps")}
 		e.after = map[string]string{"reenqueued": "gap", "returned": "gap", "retried": "gap", "held": "held", "parked": "held", "quarantined": "held"}[t.Action]
-		if t.Cause == "expired" || t.Cause == "revoked" || t.Cause == "released" {
+		if slices.Contains([]string{"expired", "vanished", "revoked", "released"}, t.Cause) {
 			e.before, e.Loss = "lost", t.Cause != "released"
 		}
 		all = append(all, e)

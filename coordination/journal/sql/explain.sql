@@ -162,7 +162,10 @@ select count(*) filter (where w.status = 'DELAYED') as held, count(s.returned_at
  where s.kind = 'held' and w.application_name = $1 and w.application_version = $2
 
 -- name: takeovers
-select t.happened_at, t.cause, t.action, t.lost_executor, t.scanner_executor, coalesce(t.queue_name, '') as queue, t.attempts, t.checkpoints
+-- The history calls an early takeover expired; the lost executor's row tells them apart.
+select t.happened_at, t.action, t.lost_executor, t.scanner_executor, coalesce(t.queue_name, '') as queue, t.attempts, t.checkpoints,
+       case when t.cause = 'expired' and (select e.vanished from workflow_coordination.executor e where e.executor_id = t.lost_executor) is not null
+            then 'vanished' else t.cause end as cause
   from workflow_coordination.takeover t where t.workflow_id = $1
  order by t.takeover_id desc limit 20
 

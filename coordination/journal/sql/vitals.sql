@@ -44,8 +44,10 @@ select e.executor_id, e.application_name, e.application_version, e.state, e.work
  order by e.registered_at
 
 -- name: moves
--- The last 500 rows of the history. Those of one lost executor, cause and action are one move.
-select max(t.happened_at) as happened_at, t.cause, t.action, t.lost_executor, t.scanner_executor, count(*) as workflows, min(t.workflow_id) as workflow_id
+-- The last 500 rows of the history. Those of one lost executor, cause and action are one move. The cause is that of takeovers in explain.sql.
+select max(t.happened_at) as happened_at, t.action, t.lost_executor, t.scanner_executor, count(*) as workflows, min(t.workflow_id) as workflow_id,
+       case when t.cause = 'expired' and (select e.vanished from workflow_coordination.executor e where e.executor_id = t.lost_executor) is not null
+            then 'vanished' else t.cause end as cause
   from (select * from workflow_coordination.takeover order by takeover_id desc limit 500) t
  group by t.lost_executor, t.scanner_executor, t.cause, t.action, case when t.cause = 'operator' then date_trunc('minute', t.happened_at) end
  order by 1 desc limit 20
@@ -61,12 +63,13 @@ select s.kind, count(*) as workflows, min(s.since) as since
 -- name: takeovers
 -- Those of the last hour that moved work, by how the lease ended. Only the last 5000 rows of the history are read.
 with recent as materialized (
-    select t.cause, count(distinct t.lost_executor) as executors, count(*) as n
+    select case when t.cause = 'expired' and (select e.vanished from workflow_coordination.executor e where e.executor_id = t.lost_executor) is not null
+                then 'vanished' else t.cause end as cause, count(*) as n
       from (select cause, lost_executor, happened_at from workflow_coordination.takeover order by takeover_id desc limit 5000) t
-     where t.happened_at > (select now() - interval '1 hour') group by 1
+     where t.happened_at > (select now() - interval '1 hour') group by t.cause, t.lost_executor
 )
-select c.cause, coalesce(r.executors, 0) as executors, coalesce(r.n, 0) as workflows
-  from unnest('{expired, revoked, released}'::text[]) c (cause) left join recent r using (cause) order by 1
+select c.cause, count(r.n) as executors, coalesce(sum(r.n), 0)::bigint as workflows
+  from unnest('{expired, vanished, revoked, released}'::text[]) c (cause) left join recent r using (cause) group by 1 order by 1
 
 -- name: unmoved
 -- A running workflow has moved when it was claimed, and when it recorded its last step.

@@ -109,7 +109,7 @@ func CompareWorkflow(t testing.TB, db *pgx.Conn, fault, workflow string) {
 		require.NoError(t, err)
 		profile = lease.Timing()
 		switch move.Cause {
-		case "expired":
+		case "expired", "vanished":
 			tell(lease.HeartbeatAt, "renewed", lost, "")
 			tell(lease.EndedAt, "revoked", scanner, lost)
 		case "released":
