@@ -50,7 +50,7 @@ func (s *scenario) awaitQuestion(ctx context.Context) (err error) {
 			return false, fmt.Errorf("the task ended without a question: %s %s", status.State, status.Failure)
 		}
 		if status.Question != "" {
-			s.say("the provider asks about a notice: %q", status.Question)
+			s.say("a first task waits for its user to answer a question: %q", status.Question)
 		}
 		return status.Question != "", err
 	})

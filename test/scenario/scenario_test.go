@@ -73,7 +73,7 @@ func TestADemoLosesWorkersAndNothingElse(t *testing.T) {
 	require.Empty(t, left)
 	for _, told := range []string{
 		`killed product-[12] in the middle of [1-9]`, `froze corpus-[12] in the middle of [1-9]`, `Every rule held\.`,
-		`(?s)asks about a notice.*froze corpus.*killed product.*the user answers.*is in the old library`,
+		`(?s)waits for its user.*froze corpus.*killed product.*the user answers.*is in the old library`,
 		`resumed +product-`, `resumed +corpus-`, `«`, `noise\.bin +corpus +document_is_binary`, `empty\.txt +corpus +document_has_no_text`,
 		`huge\.txt +corpus +document_too_large`, `pipe\.txt +product +not a file`,
 	} {

@@ -86,7 +86,7 @@ func revoked(e Evidence, f *faults) string {
 			longest = max(longest, lost.RevokedAt.Sub(lost.ExpireAt))
 		}
 	}
-	return fmt.Sprintf("%.1f s after its end", longest.Seconds())
+	return fmt.Sprintf("at most %.1f s after it ended", longest.Seconds())
 }
 
 func takenOver(e Evidence, f *faults) string {
