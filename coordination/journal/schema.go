@@ -20,7 +20,7 @@ import (
 const serves = 2
 
 var (
-	// ErrSchemaOld says that the database has an older version than this build needs.
+	// ErrSchemaOld says that the database has an older version than this build needs, or that the migration to it has not finished.
 	ErrSchemaOld = errors.New("coordination schema is too old: run the migration of this release")
 	// ErrSchemaNew says that the database has a newer version, which does not serve this build any more.
 	ErrSchemaNew = errors.New("coordination schema is too new: deploy a newer release")
@@ -100,6 +100,9 @@ func (b Build) Verify(ctx context.Context, db Connection, application string) er
 	if found.version < b.Version {
 		return fmt.Errorf("%w: it has version %d, this release needs %d", ErrSchemaOld, found.version, b.Version)
 	}
+	if found.granted < b.Version {
+		return fmt.Errorf("%w: the migration to version %d has not finished", ErrSchemaOld, found.version)
+	}
 	fence, err := fingerprint(ctx, db)
 	if err == nil && fence != found.fence {
 		err = fmt.Errorf("%w: they are not those of version %d", ErrFenceChanged, found.version)
@@ -112,6 +115,7 @@ type schemaState struct {
 	application     string
 	version, serves int
 	fence           string // the fingerprint of its functions as they were installed
+	granted         int    // the version whose migration came to its end
 }
 
 // installed returns the zero state for a database without the schema, and the errors of Admits.
@@ -119,7 +123,7 @@ func (b Build) installed(ctx context.Context, db Connection, application string)
 	var exists bool
 	err = db.QueryRow(ctx, schemaQueries.Get("exists")).Scan(&exists)
 	if err == nil && exists {
-		err = db.QueryRow(ctx, schemaQueries.Get("installed")).Scan(&s.application, &s.version, &s.serves, &s.fence)
+		err = db.QueryRow(ctx, schemaQueries.Get("installed")).Scan(&s.application, &s.version, &s.serves, &s.fence, &s.granted)
 	}
 	switch {
 	case errors.Is(err, pgx.ErrNoRows), err == nil && !exists:

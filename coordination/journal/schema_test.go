@@ -77,6 +77,19 @@ func TestTheNewestFenceStaysInWhateverOrderMigrationsRun(t *testing.T) {
 	}
 }
 
+// A migration commits the SQL first and the rights on it last. A worker that started in between would end at each checkpoint.
+func TestOnlyOlderWorkersStartUntilAMigrationHasFinished(t *testing.T) {
+	t.Parallel()
+	d := fixture.Copy(t)
+	older, newer := journal.ThisBuild(), successor(1)
+	verify := func(b journal.Build) error { return b.Verify(t.Context(), d.As(t, uuid.New()), fixture.Application) }
+	require.NoError(t, install(t, d, newer))
+	require.ErrorIs(t, verify(newer), journal.ErrSchemaOld)
+	require.NoError(t, verify(older))
+	d.Migrate(t)
+	require.NoError(t, verify(newer))
+}
+
 // A migration of version 1 asks nothing: it replaces the functions, then says which version it is.
 func TestAMigrationThatAsksNothingIsRefused(t *testing.T) {
 	t.Parallel()

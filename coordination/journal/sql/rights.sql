@@ -62,6 +62,7 @@ begin
     loop
         execute statement;
     end loop;
+    update workflow_coordination.application set granted = schema_version where granted <> schema_version;
 end
 $$;
 

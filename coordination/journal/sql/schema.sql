@@ -4,8 +4,9 @@
 select to_regclass('workflow_coordination.application') is not null
 
 -- name: installed
--- The last two columns are younger than the table: version 1 has neither.
-select a.application_name, a.schema_version, coalesce((to_jsonb(a) ->> 'serves')::integer, 1), coalesce(to_jsonb(a) ->> 'fence', '')
+-- The last three columns are younger than the table.
+select a.application_name, a.schema_version, coalesce((to_jsonb(a) ->> 'serves')::integer, 1), coalesce(to_jsonb(a) ->> 'fence', ''),
+       coalesce((to_jsonb(a) ->> 'granted')::integer, 0)
   from workflow_coordination.application a
 
 -- name: fence

@@ -3,14 +3,16 @@ create schema if not exists workflow_coordination;
 revoke all on schema workflow_coordination from public;
 
 -- Which application owns this database, and which version of this SQL is in it: one row. serves is the oldest version whose workers can
--- still work here; fence is the fingerprint of the fence's functions as they were installed.
+-- still work here; fence is the fingerprint of the fence's functions as they were installed; granted is the version whose migration
+-- came to its end, where the logins get their rights.
 create table if not exists workflow_coordination.application (
     only_row boolean primary key default true check (only_row),
     application_name text not null,
     schema_version integer not null,
     applied_at timestamptz not null default clock_timestamp(),
     serves integer not null default 1,
-    fence text not null default ''
+    fence text not null default '',
+    granted integer not null default 0
 );
 
 -- refuse_older: migrations of version 1 replace newer functions without a look, then note their version here. That is refused, and with it
@@ -175,6 +177,9 @@ begin
         alter table workflow_coordination.set_aside drop constraint set_aside_kind_check, drop constraint set_aside_reason_check,
             add check (kind in ('quarantined', 'held', 'parked', 'cancelled')),
             add check (reason in ('attempts_exhausted', 'claim_ceiling', 'discarded', 'lost_workers', 'unknown_workflow', 'cancelled'));
+    end if;
+    if not exists (select from pg_attribute a where a.attrelid = 'workflow_coordination.application'::regclass and a.attname = 'granted') then
+        alter table workflow_coordination.application add column granted integer not null default 0;
     end if;
     if not exists (select from pg_trigger t where t.tgrelid = 'workflow_coordination.application'::regclass and t.tgname = 'refuse_older') then
         create trigger refuse_older before insert on workflow_coordination.application for each row
