@@ -67,7 +67,7 @@ func TestAnAppRunsRollsFailsAndEnds(t *testing.T) {
 		broken.Properties.Template.Containers[0].Env[1].Name = new("BROKEN")
 		change := begin(t, client, broken)
 		require.NoError(t, cloud.Apps.Await(t.Context(), path, func(all []*replica.Replica) bool {
-			return len(all) > 2 && all[len(all)-1].State().Containers[0].Started
+			return len(all) > 2 && !slices.ContainsFunc(all, func(one *replica.Replica) bool { return !one.State().Containers[0].Started })
 		}))
 		cloud.Apps.Expire(path)
 		requireFailed(t, change, "Operation expired")
@@ -87,6 +87,7 @@ func TestAnAppRunsRollsFailsAndEnds(t *testing.T) {
 		for _, one := range cloud.Apps.Running(path) {
 			processes = append(processes, one.State().Containers[0].PID)
 		}
+		require.NotContains(t, processes, 0)
 		require.NoError(t, cloud.Delete(t.Context(), path))
 		for _, process := range processes {
 			require.ErrorIs(t, syscall.Kill(process, 0), syscall.ESRCH)
