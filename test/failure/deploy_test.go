@@ -57,7 +57,7 @@ func TestTenDeploysLoseNothingAndCountNothing(t *testing.T) {
 // Work of a version that nobody runs any more is told of, taken by no other version, and done as soon as a
 // worker of its version is there.
 func TestWorkOfAnEarlierVersionIsToldOfAndLeftAlone(t *testing.T) {
-	waitLong(t)
+	wait(t)
 	p := production()
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)

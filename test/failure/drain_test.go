@@ -25,7 +25,7 @@ const (
 //
 // In production's timing, because a drain takes what it takes.
 func TestAKillAtAnyMomentOfADrainLosesNothing(t *testing.T) {
-	waitLong(t)
+	wait(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0)) // it chooses moments

@@ -46,13 +46,6 @@ func wait(t *testing.T) {
 	harness.Admit(t)
 }
 
-// waitLong is wait for a test that takes minutes. It needs no place, and so is among the first: the others would end long before it.
-func waitLong(t *testing.T) {
-	t.Helper()
-	t.Parallel()
-	harness.Admit(t)
-}
-
 func TestMain(m *testing.M) {
 	flag.Parse()
 	_ = flag.Set("test.parallel", parallel)

@@ -30,7 +30,7 @@ type stuck struct {
 // What nobody moves is told by a worker within the documented time, once and as an error, and by an
 // examination whose status is not 0. What is told of is left as it is.
 func TestWorkThatNobodyMovesIsToldOf(t *testing.T) {
-	waitLong(t)
+	wait(t) // it waits for minutes, and needs no processor for it
 	s := standstill(t, scaled(0.5))
 	for _, c := range []struct {
 		name string
