@@ -13,18 +13,16 @@ import (
 	"github.com/kesita/platform/coordination"
 	"github.com/kesita/platform/coordination/inspect"
 	"github.com/kesita/platform/coordination/journal"
-	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/fixture"
 	"github.com/kesita/platform/test/harness/journaltest"
 )
 
 const (
-	long   = 600_000 // milliseconds of a lease; longer than any test
-	short  = 1_500   // one whose transactions may last 0.4 s
-	insert = `insert into shop.orders (id) values (gen_random_uuid()::text)`
+	long     = 600_000 // milliseconds of a lease; longer than any test
+	short    = 1_500   // one whose transactions may last 0.4 s
+	patience = 30 * time.Second
+	insert   = `insert into shop.orders (id) values (gen_random_uuid()::text)`
 )
-
-var patience = harness.Patience()
 
 func (p place) pending(t *testing.T, id string, owner uuid.UUID) {
 	t.Helper()

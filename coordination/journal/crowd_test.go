@@ -13,14 +13,14 @@ import (
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/timing"
-	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/fixture"
 	"github.com/kesita/platform/test/harness/journaltest"
 )
 
-const poll = 2 * time.Millisecond
-
-var patience = harness.Patience()
+const (
+	patience = 30 * time.Second
+	poll     = 2 * time.Millisecond
+)
 
 // crowd is a set of executors of one compatibility version, alone in its version: tests share a database and
 // never see each other's executors. Workflow IDs are made unique with name.

@@ -11,12 +11,12 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
-	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/fixture"
 )
 
 const (
-	poll = 5 * time.Millisecond
+	patience = 30 * time.Second
+	poll     = 5 * time.Millisecond
 
 	// longLease outlives any test; shortLease ends inside one, waitLease behind a lock that it must live to meet.
 	// Milliseconds.
@@ -24,8 +24,6 @@ const (
 	shortLease = 300
 	waitLease  = 1500
 )
-
-var patience = harness.Patience()
 
 func isolations() []pgx.TxIsoLevel {
 	return []pgx.TxIsoLevel{pgx.ReadCommitted, pgx.RepeatableRead, pgx.Serializable}

@@ -67,7 +67,7 @@ func anExhaustedWorkerStillRenews(t *testing.T, d *fixture.Database) {
 	began := time.Now()
 	_, err = h.Check(t.Context())
 	require.Equal(t, pgerr.Outage, pgerr.Of(err), "nobody can tell, which heals and is no step's outcome: %v", err)
-	require.Less(t, time.Since(began), limits().LeaseCheck+30*time.Second)
+	require.Less(t, time.Since(began), limits().LeaseCheck+patience)
 }
 
 // A session that ended, for whatever reason, costs one attempt.

@@ -26,9 +26,9 @@ func pause(began time.Time) <-chan time.Time {
 	return time.After(min(longestPause, max(shortestPause, time.Since(began)/20)))
 }
 
-// Patience bounds every wait: far more than any of them takes on a busy machine and in production's timing, whose
+// patience bounds every wait: far more than any of them takes on a busy machine and in production's timing, whose
 // longest takes 136 s. HARNESS_PATIENCE shortens it for who expects a test to fail.
-func Patience() time.Duration {
+func patience() time.Duration {
 	if limit, err := time.ParseDuration(os.Getenv("HARNESS_PATIENCE")); err == nil {
 		return limit
 	}
@@ -38,7 +38,7 @@ func Patience() time.Duration {
 // Await waits until condition is true. what completes the sentence "waited in vain until ...".
 func Await(t testing.TB, what string, condition func() bool) {
 	t.Helper()
-	began, limit := time.Now(), time.NewTimer(Patience())
+	began, limit := time.Now(), time.NewTimer(patience())
 	defer limit.Stop()
 	for !condition() {
 		select {
@@ -87,7 +87,7 @@ func (o *Observer) Text(t testing.TB, sql string, args ...any) string {
 func (o *Observer) Await(t testing.TB, want, sql string, args ...any) {
 	t.Helper()
 	var last string
-	began, limit := time.Now(), time.NewTimer(Patience())
+	began, limit := time.Now(), time.NewTimer(patience())
 	defer limit.Stop()
 	for {
 		if last = o.Text(t, sql, args...); last == want {

@@ -163,7 +163,7 @@ func (w *Worker) Health(t testing.TB, path string) (status int, body string) {
 	}
 	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+address+"/health/"+path, nil)
 	require.NoError(t, err)
-	client := http.Client{Timeout: Patience(), Transport: &http.Transport{DisableKeepAlives: true}}
+	client := http.Client{Timeout: patience(), Transport: &http.Transport{DisableKeepAlives: true}}
 	response, err := client.Do(request)
 	if err != nil {
 		return 0, ""

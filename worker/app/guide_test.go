@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/postgres"
 )
 
@@ -110,7 +111,7 @@ func TestTheGuidesFailureIsFoundAndRetried(t *testing.T) {
 	failed := func() bool {
 		return p.text(t, `select status from dbos.workflow_status where workflow_uuid = 'chase/2026-0003'`) == "ERROR"
 	}
-	require.Eventually(t, failed, patience, poll)
+	harness.Await(t, "the mail has failed twice", failed)
 	worker.signal(t, syscall.SIGTERM)
 	require.Equal(t, 0, worker.wait(t).code)
 

@@ -18,19 +18,17 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/leak"
 	"github.com/kesita/platform/test/harness/postgres"
 	"github.com/kesita/platform/worker/migrate"
 )
 
 const (
-	poll = 20 * time.Millisecond
+	patience = 60 * time.Second
+	poll     = 20 * time.Millisecond
 	// password is in every connection string: no output may hold it.
 	password = leak.Word
 )
-
-var patience = harness.Patience()
 
 // binaries are the programs of the guide, built once for this test binary.
 var binaries struct {

@@ -20,7 +20,6 @@ import (
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/coordination/workflow"
-	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/worker/corpus"
 	"github.com/kesita/platform/worker/corpus/corpustest"
 	"github.com/kesita/platform/worker/corpus/index"
@@ -30,12 +29,11 @@ import (
 )
 
 const (
-	poll = 20 * time.Millisecond
+	patience = 90 * time.Second
+	poll     = 20 * time.Millisecond
 	// pace shrinks the durations of production so that a queue is polled often.
 	pace = 0.3
 )
-
-var patience = harness.Patience()
 
 // worker runs corpus.index of one service in this process.
 func worker(t *testing.T, s corpustest.Service, change ...func(*timing.Timing)) *coordination.Runtime {

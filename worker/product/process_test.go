@@ -15,15 +15,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/leak"
 	"github.com/kesita/platform/test/harness/postgres"
 	"github.com/kesita/platform/worker/product/producttest"
 )
 
-const poll = 20 * time.Millisecond
-
-var patience = harness.Patience()
+const (
+	patience = 90 * time.Second
+	poll     = 20 * time.Millisecond
+)
 
 // programs are the real binaries, built once for this test binary.
 var programs struct {

@@ -20,7 +20,6 @@ import (
 
 	"github.com/kesita/platform/cmd/kesita/command"
 	"github.com/kesita/platform/cmd/provider/server"
-	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/postgres"
 	"github.com/kesita/platform/worker/app"
 	"github.com/kesita/platform/worker/document/confine"
@@ -28,12 +27,11 @@ import (
 )
 
 const (
-	tick = 20 * time.Millisecond
+	patience = 60 * time.Second
+	tick     = 20 * time.Millisecond
 	// password is in every connection string: no output may hold it.
 	password = "Pl4nted"
 )
-
-var patience = harness.Patience()
 
 func TestMain(m *testing.M) {
 	if confine.IsChild(os.Args[1:]) {

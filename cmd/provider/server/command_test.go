@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	patience = 5 * time.Minute
-	waitTick = 5 * time.Millisecond
+	waitLimit = 10 * time.Second
+	waitTick  = 5 * time.Millisecond
 )
 
 // running is Main in a goroutine.
@@ -78,7 +78,7 @@ func TestMainRunsUntilItIsTold(t *testing.T) {
 		require.Eventually(t, func() bool {
 			line, err := os.ReadFile(file)
 			return err == nil && len(line) > 0
-		}, patience, waitTick, "executed, and now delayed")
+		}, waitLimit, waitTick, "executed, and now delayed")
 		server.stop()
 		require.Equal(t, http.StatusOK, <-status)
 		require.Zero(t, <-server.code)

@@ -46,7 +46,7 @@ func TestAnswersAreKeptBackUntilTheHoldIsOff(t *testing.T) {
 
 	answers := make(chan string, 2)
 	go func() { answers <- http.StatusText(server.ask(t.Context(), "k")) }()
-	require.Eventually(t, func() bool { return call(t, http.MethodGet, server.url+PathJournal) != "" }, patience, waitTick)
+	require.Eventually(t, func() bool { return call(t, http.MethodGet, server.url+PathJournal) != "" }, waitLimit, waitTick)
 	go func() {
 		text, err := send(t.Context(), http.MethodGet, server.url+PathDocuments+"a%20b.txt")
 		if err != nil {
@@ -67,7 +67,7 @@ func TestAProviderThatEndsKeepsNothingBack(t *testing.T) {
 	call(t, http.MethodPost, server.url+PathHold)
 	status := make(chan int)
 	go func() { status <- server.ask(t.Context(), "k") }()
-	require.Eventually(t, func() bool { line, err := os.ReadFile(file); return err == nil && len(line) > 0 }, patience, waitTick)
+	require.Eventually(t, func() bool { line, err := os.ReadFile(file); return err == nil && len(line) > 0 }, waitLimit, waitTick)
 	server.stop()
 	require.Equal(t, http.StatusOK, <-status)
 	require.Zero(t, <-server.code)

@@ -96,7 +96,7 @@ func release(pinned ...string) map[string]staging.Image {
 
 // awaitNothing gives what was told to end a moment to do so.
 func awaitNothing() error {
-	const often = 100 * time.Millisecond
+	const patience, often = 20 * time.Second, 100 * time.Millisecond
 	limit, next := time.NewTimer(patience), time.NewTicker(often)
 	defer limit.Stop()
 	defer next.Stop()

@@ -22,7 +22,6 @@ import (
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/coordination/workflow"
-	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/postgres"
 	"github.com/kesita/platform/worker/product"
 	"github.com/kesita/platform/worker/product/ledger"
@@ -36,12 +35,11 @@ import (
 func TestMain(m *testing.M) { os.Exit(postgres.Main(m)) }
 
 const (
-	poll = 20 * time.Millisecond
+	patience = 60 * time.Second
+	poll     = 20 * time.Millisecond
 	// pace shrinks the durations of production so that a queue is polled often.
 	pace = 0.3
 )
-
-var patience = harness.Patience()
 
 // providerFunc stands for the summarise client.
 type providerFunc func(ctx context.Context, r summarise.Request) (summarise.Receipt, error)
