@@ -57,7 +57,7 @@ func (c queueSwitch) set(ctx context.Context, s *session, paused bool) error {
 }
 
 func (s switched) text(out io.Writer) {
-	state := "running"
+	state := "not paused"
 	if s.Paused {
 		state = "paused"
 	}
