@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/cmd/kesita/command"
@@ -216,6 +217,22 @@ func TestEveryCommandParses(t *testing.T) {
 			words := append(strings.Fields(strings.NewReplacer("'", "", `"`, "", "$EXECUTOR", uuid.Nil.String()).Replace(args)), "--help")
 			code := command.Main(t.Context(), words, nil, strings.NewReader(""), io.Discard, &said)
 			require.Equal(t, coordination.ExitClean, code, "%s: %s: %s", p.path, line, &said)
+		}
+	}
+	require.Positive(t, count)
+}
+
+// No test has Azure to run them on. But without the group and the name, az refuses these before it asks anybody.
+func TestEveryAzCommandOnAnAppOrAServerNamesIt(t *testing.T) {
+	t.Parallel()
+	onOne, named := regexp.MustCompile(`^az (containerapp|postgres) `), regexp.MustCompile(` -g \S+ -n \S+| --ids \S+`)
+	count := 0
+	for _, p := range pages(t) {
+		for _, line := range p.code() {
+			if onOne.MatchString(line) {
+				count++
+				assert.Regexp(t, named, line, p.path)
+			}
 		}
 	}
 	require.Positive(t, count)
