@@ -259,7 +259,7 @@ func unready(t *testing.T) *scene {
 	require.NoError(t, err)
 	require.NoError(t, connection.Close(t.Context()))
 	network, through := harness.Between(t, control)
-	w := harness.StartProgram(t, "github.com/kesita/platform/cmd/product", []string{
+	w := harness.StartProgram(t, product, []string{
 		"DATABASE_URL=" + service.WorkerURL, "CONTROL_DATABASE_URL=" + through, "PROVIDER_URL=http://127.0.0.1:1", "HTTP_ADDRESS=127.0.0.1:0", fmt.Sprint("TIMING=", 1./haste),
 	})
 	s := &scene{

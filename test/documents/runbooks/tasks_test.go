@@ -26,6 +26,9 @@ import (
 	"github.com/kesita/platform/worker/product/task"
 )
 
+// product is the package of the product service's worker.
+const product = "github.com/kesita/platform/cmd/product"
+
 // office is the product service with its provider, for docs/operations.md and the pages of docs/tasks.
 type office struct {
 	*scene
@@ -47,7 +50,7 @@ func newOffice(t *testing.T) office {
 
 func (o office) worker(t *testing.T, more ...string) *harness.Worker {
 	t.Helper()
-	w := harness.StartProgram(t, "github.com/kesita/platform/cmd/product",
+	w := harness.StartProgram(t, product,
 		append(more, "DATABASE_URL="+o.db.WorkerURL, "PROVIDER_URL="+o.provider.URL, "HTTP_ADDRESS=127.0.0.1:0", "TIMING=0.3"))
 	w.AwaitReady(t)
 	return w
