@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -62,7 +61,7 @@ func (b bench) try(ctx context.Context, m mutant) error {
 		return err
 	}
 	binary := b.binary(m.pkg)
-	if slices.ContainsFunc(m.files, func(file string) bool { return filepath.Ext(file) != ".sql" }) {
+	if m.compiled() {
 		replace := map[string]string{}
 		for _, file := range m.files {
 			replace[filepath.Join(b.root, file)] = filepath.Join(dir, file)

@@ -85,7 +85,7 @@ func (b bench) tryAll(ctx context.Context, pkg string, all []mutant, places chan
 	}
 	var tries sync.WaitGroup
 	var lost atomic.Int64
-	for _, m := range all {
+	for _, m := range longestFirst(all) {
 		places <- struct{}{}
 		tries.Go(func() {
 			began := time.Now()
@@ -104,4 +104,11 @@ func (b bench) tryAll(ctx context.Context, pkg string, all []mutant, places chan
 		return fmt.Errorf("%s: %d mutants were not noticed", pkg, lost.Load())
 	}
 	return nil
+}
+
+// longestFirst begins with the mutants that are compiled, so that the machine does not wait for one of them alone at the end.
+func longestFirst(all []mutant) []mutant {
+	return slices.Concat(
+		slices.DeleteFunc(slices.Clone(all), func(m mutant) bool { return !m.compiled() }),
+		slices.DeleteFunc(slices.Clone(all), mutant.compiled))
 }

@@ -57,6 +57,11 @@ func load(folder string, words []string) (all map[string][]mutant, err error) {
 	return all, err
 }
 
+// compiled reports whether the patch changes more than SQL, and so needs a test binary of its own.
+func (m mutant) compiled() bool {
+	return slices.ContainsFunc(m.files, func(file string) bool { return filepath.Ext(file) != ".sql" })
+}
+
 // apply writes the changed files into dir.
 func (m mutant) apply(ctx context.Context, dir string) error {
 	for _, file := range m.files {
