@@ -3,7 +3,6 @@ package failure_test
 import (
 	"bytes"
 	"encoding/json"
-	"io"
 	"strings"
 	"testing"
 
@@ -94,7 +93,7 @@ func (s *stuck) doctor(t *testing.T) (status int, said string) {
 	t.Helper()
 	var out bytes.Buffer
 	environ := []string{"DATABASE_URL=" + s.d.ReaderURL, "WORKER_DATABASE_URL=" + s.d.WorkerURL}
-	return command.Main(t.Context(), []string{"doctor"}, environ, strings.NewReader(""), &out, io.Discard), out.String()
+	return command.Main(t.Context(), []string{"doctor"}, environ, strings.NewReader(""), &out, &out), out.String()
 }
 
 func (s *stuck) aPartThatCannotLook(t *testing.T) {
