@@ -26,8 +26,10 @@ TERRAFORM := ./test/deployment/terraform ./test/deployment/azure/terraform ./tes
 STAGING := ./test/deployment/verify ./test/deployment/infra/...
 # The harness's own tests, but for those of the runner, which make test has.
 HARNESS = $(filter-out %/run,$(shell go list ./test/harness/...))
-# These hold real workers to deadlines, which a machine that computes beside them cannot keep.
-PROCESSES = ./test/failure ./test/failure/sdk ./test/documents/runbooks ./test/scenario/usage ./test/scenario/containers $(HARNESS)
+# These hold real workers to deadlines, which a machine that computes beside them cannot keep. So does ./test/failure.
+PROCESSES = ./test/failure/sdk ./test/documents/runbooks ./test/scenario/usage ./test/scenario/containers $(HARNESS)
+# These check the model of the protocol and the queries of the alerts. They need no database and no deadline.
+ANALYSIS := ./test/nemesis/model ./test/documents/operations
 
 # It says how far the tests are, and how to repeat those that failed.
 RUN := go run ./test/harness/run
@@ -53,15 +55,17 @@ test: ## unit and database tests, and workers that are killed, frozen and poison
 suite: ## seven tests of workers that are killed, frozen and poisoned, one of them through the production lease
 	@$(RUN) -vet=off -timeout 10m ./test/failure/suite
 
-# First make test; then all that computes, side by side; then what holds workers to deadlines, alone or beside what is nice. Each stage
-# runs, also after one that failed. FAILURES gets the commands that repeat a failure, which the end shows once more.
+# First make test; then all that computes, side by side; then what holds workers to deadlines, which leaves processor time to what is nice.
+# With -j2 a stage begins when one of the two before it has ended. Each stage runs, also after one that failed. FAILURES gets the
+# commands that repeat a failure, which the end shows once more.
 .PHONY: check
 check: export FAILURES := $(CURDIR)/test-results/failures
 check: export DURATIONS := $(CURDIR)/test-results/durations
 check: setup ## make test and everything else: races, failures, nemesis, mutants, containers, Terraform, style; for forty minutes
 	@mkdir -p $(dir $(FAILURES)); rm -f $(FAILURES) $(DURATIONS)
-	@failed=; for stage in timed-test '-j3 timed-computing timed-containers timed-staging' 'timed-processes timed-ratios' \
-		'-j2 timed-attacks timed-terraform' '-j2 timed-mutants timed-newest PASSED=1'; do $(MAKE) -k $$stage || failed=1; done; \
+	@failed=; for stage in timed-test '-j3 timed-computing timed-containers timed-staging' \
+		'-j2 timed-failures timed-processes timed-nemesis timed-terraform' 'timed-attacks timed-ratios' \
+		'-j2 timed-mutants timed-newest timed-analysis PASSED=1'; do $(MAKE) -k $$stage || failed=1; done; \
 	printf '\nbegan       took  stage\n'; sort $(DURATIONS); printf '%12dm%02ds  in all\n' $$((SECONDS / 60)) $$((SECONDS % 60)); \
 	[ -z "$$failed" ] || { echo; cat $(FAILURES) || true; echo 'make check failed: see the lines with *** above.'; exit 1; }
 
@@ -100,9 +104,13 @@ slow:
 race:
 	@$(RUN) -race -vet=off -p 2 -timeout 20m $(RACE)
 
+.PHONY: failures
+failures:
+	@$(RUN) -vet=off -timeout 30m ./test/failure
+
 .PHONY: processes
 processes:
-	@$(RUN) -vet=off -p 3 -timeout 30m $(PROCESSES)
+	@$(RUN) -vet=off -p 2 -timeout 30m $(PROCESSES)
 
 # The short run of the benchmark.
 .PHONY: ratios
@@ -112,7 +120,10 @@ ratios:
 .PHONY: attacks
 attacks:
 	@$(RUN) -vet=off -timeout 20m ./test/nemesis
-	@env -u MAKEFLAGS make nemesis
+
+.PHONY: analysis
+analysis:
+	@nice -n 19 $(RUN) -vet=off -p 2 -timeout 20m $(ANALYSIS)
 
 # GOFLAGS is for the tests that call go themselves.
 .PHONY: newest
@@ -125,7 +136,7 @@ newest: ## the library's tests with the newest DBOS and PostgreSQL, and a rollin
 # All tests that no other target has.
 .PHONY: others
 others:
-	@$(RUN) -vet=off -p 2 -timeout 30m $$(go list ./... | grep -vxF "$$(go list $(QUICK) $(CONTAINERS) $(TERRAFORM) $(PROCESSES) ./test/nemesis ./test/bench ./test/failure/upgrade $(STAGING))")
+	@$(RUN) -vet=off -p 2 -timeout 30m $$(go list ./... | grep -vxF "$$(go list $(QUICK) $(CONTAINERS) $(TERRAFORM) $(PROCESSES) $(ANALYSIS) ./test/failure ./test/nemesis ./test/bench ./test/failure/upgrade $(STAGING))")
 
 .PHONY: containers
 containers:
