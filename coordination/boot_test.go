@@ -65,7 +65,7 @@ func TestPausesGrowFromHalfASecondToThirty(t *testing.T) {
 			shortest, longest = min(shortest, pauses[11]), max(longest, pauses[11])
 		})
 	}
-	require.Less(t, shortest, 17*time.Second, "spread over the whole upper half: replicas must not come back together")
+	require.Less(t, shortest, 17*time.Second, "spread over the whole upper half: workers must not come back together")
 	require.Greater(t, longest, 28*time.Second)
 }
 

@@ -79,7 +79,7 @@ func TestAWorkerThatEndsItselfBlamesTheCulpritAndNotItsNeighbour(t *testing.T) {
 			d := fixture.Copy(t)
 			o := harness.Watch(t, d)
 			harness.Inject(t, d, harness.AtCheckpoint("culprit", 0, "54000", 0))
-			r := launch(t, config(d), func(r *replica) {
+			r := launch(t, config(d), func(r *worker) {
 				gated(nil, false)(r)
 				workflow.Register(r, "shop.poison", func(ctx workflow.Context, _ harness.Order) (bool, error) {
 					return workflow.RunStep(ctx, "poison", func(context.Context) (bool, error) { step(t); return true, nil }, workflow.Budget(pace().Renew))
@@ -104,7 +104,7 @@ func TestAWorkflowThatOnlyANewerBuildKnowsNeedsNoOperator(t *testing.T) {
 	o := claims{harness.Watch(t, d)}
 	c := config(d)
 	c.Timing.UnrunClaim = c.Timing.Statement + time.Millisecond
-	old := launch(t, c, func(*replica) {})
+	old := launch(t, c, func(*worker) {})
 	harness.Submit(t, d, orders, "shop.order", "a")
 	harness.Await(t, "it is parked", func() bool { return old.log.count(event.Stray, event.UnknownWorkflow) == 1 })
 	c.Queues = nil

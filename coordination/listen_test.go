@@ -12,9 +12,9 @@ import (
 	"github.com/kesita/platform/test/harness/fixture"
 )
 
-// A replica serves its business queues, its own private queue and the SDK's internal one, and nothing that is a
+// A worker serves its business queues, its own private queue and the SDK's internal one, and nothing that is a
 // peer's alone.
-func TestAReplicaServesItsOwnQueuesAndNothingOfItsPeers(t *testing.T) {
+func TestAWorkerServesItsOwnQueuesAndNothingOfItsPeers(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)
@@ -23,7 +23,7 @@ func TestAReplicaServesItsOwnQueuesAndNothingOfItsPeers(t *testing.T) {
 		begin insert into public.claim values (new.queue_name, new.executor_id); return null; end $$`)
 	o.Exec(t, `create trigger zz_claim after update on dbos.workflow_status for each row
 		when (old.status = 'ENQUEUED' and new.status = 'PENDING') execute function public.note_claim()`)
-	// A queue that the SDK knows and no living replica is configured for: whoever listens to all queues has nobody to race with.
+	// A queue that the SDK knows and no living worker is configured for: whoever listens to all queues has nobody to race with.
 	former := config(d)
 	former.Queues = []coordination.Queue{{Name: "nobody", Concurrency: 4}}
 	require.NoError(t, launch(t, former, single).stop(t.Context()))
@@ -43,7 +43,7 @@ func TestAReplicaServesItsOwnQueuesAndNothingOfItsPeers(t *testing.T) {
 		o.AwaitStatus(t, "SUCCESS", fmt.Sprint("order", i))
 	}
 	o.AwaitStatus(t, "SUCCESS", "direct")
-	for _, r := range []*replica{first, second} {
+	for _, r := range []*worker{first, second} {
 		harness.Await(t, "two probes of each came back", func() bool {
 			return o.Text(t, `select count(*) >= 2 from public.claim where queue = $1`, "kesita-probe-"+r.id()) == "true"
 		})
@@ -56,9 +56,9 @@ func TestAReplicaServesItsOwnQueuesAndNothingOfItsPeers(t *testing.T) {
 	require.NoError(t, second.stop(t.Context()))
 }
 
-// Two replicas together run as many workflows of a queue as its concurrency says, and while all its places are
+// Two workers together run as many workflows of a queue as its concurrency says, and while all its places are
 // taken, probes still come back: a busy worker is no stalled one.
-func TestMoreReplicasDoNotMultiplyAQueuesConcurrency(t *testing.T) {
+func TestMoreWorkersDoNotMultiplyAQueuesConcurrency(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)
@@ -83,16 +83,16 @@ func TestMoreReplicasDoNotMultiplyAQueuesConcurrency(t *testing.T) {
 	require.NoError(t, second.stop(t.Context()))
 }
 
-// awaitProbes waits until each replica read two results of its private queue and removed them, from now on: the second
+// awaitProbes waits until each worker read two results of its private queue and removed them, from now on: the second
 // of them was sent, claimed and completed since.
-func awaitProbes(t *testing.T, o *harness.Observer, replicas ...*replica) {
+func awaitProbes(t *testing.T, o *harness.Observer, workers ...*worker) {
 	t.Helper()
 	o.Exec(t, `create table public.probe (queue text)`)
 	o.Exec(t, `create function public.note_probe() returns trigger language plpgsql security definer as $$
 		begin insert into public.probe values (old.queue_name); return null; end $$`)
 	o.Exec(t, `create trigger zz_probe after delete on dbos.workflow_status for each row
 		when (old.status = 'SUCCESS' and old.queue_name like 'kesita-probe-%') execute function public.note_probe()`)
-	for _, r := range replicas {
+	for _, r := range workers {
 		o.Await(t, "true", `select count(*) >= 2 from public.probe where queue = $1`, "kesita-probe-"+r.id())
 		require.False(t, r.condemned())
 	}

@@ -30,8 +30,8 @@ func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }
 
 const orders = "orders"
 
-// replica is one runtime in this process, with its log and its exits.
-type replica struct {
+// worker is one runtime in this process, with its log and its exits.
+type worker struct {
 	*coordination.Runtime
 	pool *lease.Pool
 	log  *log
@@ -53,14 +53,14 @@ func config(d *fixture.Database) coordination.Config {
 }
 
 // open takes a lease and a business pool; nothing runs yet.
-func open(t *testing.T, c coordination.Config) *replica {
+func open(t *testing.T, c coordination.Config) *worker {
 	t.Helper()
 	return openIn(t.Context(), t, c)
 }
 
-func openIn(ctx context.Context, t *testing.T, c coordination.Config) *replica {
+func openIn(ctx context.Context, t *testing.T, c coordination.Config) *worker {
 	t.Helper()
-	r := &replica{log: &log{}}
+	r := &worker{log: &log{}}
 	r.exit.Store(-1)
 	c.Logger = event.JSON(r.log, slog.LevelInfo)
 	c.Exit = func(code int) { r.exit.Store(int64(code)) }
@@ -68,7 +68,7 @@ func openIn(ctx context.Context, t *testing.T, c coordination.Config) *replica {
 	r.pool = attempt(t, func() (*lease.Pool, error) { return r.OpenPool(ctx, c.DatabaseURL, 4) })
 	t.Cleanup(func() {
 		_ = r.stop(context.Background())
-		leak.Check(t, "replica "+r.id(), r.log.text(), "")
+		leak.Check(t, "worker "+r.id(), r.log.text(), "")
 		if t.Failed() {
 			t.Log(r.log.text())
 		}
@@ -90,7 +90,7 @@ func attempt[T any](t *testing.T, open func() (T, error)) T {
 }
 
 // launch opens, registers and launches.
-func launch(t *testing.T, c coordination.Config, register func(r *replica)) *replica {
+func launch(t *testing.T, c coordination.Config, register func(r *worker)) *worker {
 	t.Helper()
 	r := open(t, c)
 	register(r)
@@ -99,15 +99,15 @@ func launch(t *testing.T, c coordination.Config, register func(r *replica)) *rep
 }
 
 // stop shuts down once.
-func (r *replica) stop(ctx context.Context) error {
+func (r *worker) stop(ctx context.Context) error {
 	r.stopOnce.Do(func() { r.stopped = r.Shutdown(ctx) })
 	return r.stopped
 }
 
-func (r *replica) id() string { return r.ExecutorID().String() }
+func (r *worker) id() string { return r.ExecutorID().String() }
 
 // condemned reports whether the watchdog gave its verdict.
-func (r *replica) condemned() bool {
+func (r *worker) condemned() bool {
 	select {
 	case <-r.Verdict():
 		return true
@@ -117,20 +117,20 @@ func (r *replica) condemned() bool {
 }
 
 // awaitExit waits for the forced exit and returns its code.
-func (r *replica) awaitExit(t *testing.T) int {
+func (r *worker) awaitExit(t *testing.T) int {
 	t.Helper()
 	harness.Await(t, "the forced exit", func() bool { return r.exit.Load() >= 0 })
 	return int(r.exit.Load())
 }
 
 // write notes a row of shop.orders once, through the guarded pool.
-func (r *replica) write(ctx context.Context, id string) error {
+func (r *worker) write(ctx context.Context, id string) error {
 	_, err := r.pool.Exec(ctx, `insert into shop.orders (id, writer) values ($1, $2) on conflict do nothing`, id, r.id())
 	return err
 }
 
 // single registers a workflow of one step that writes the row of its ID.
-func single(r *replica) {
+func single(r *worker) {
 	workflow.Register(r, "shop.order", func(ctx workflow.Context, in harness.Order) (string, error) {
 		id := in.ID
 		return workflow.RunStep(ctx, "note", func(ctx context.Context) (string, error) { return id, r.write(ctx, id) })
@@ -139,8 +139,8 @@ func single(r *replica) {
 
 // gated registers a workflow whose step notes running/ID and waits until open is closed; with deaf set it does not
 // hear its cancellation.
-func gated(open <-chan struct{}, deaf bool) func(r *replica) {
-	return func(r *replica) {
+func gated(open <-chan struct{}, deaf bool) func(r *worker) {
+	return func(r *worker) {
 		workflow.Register(r, "shop.order", func(ctx workflow.Context, in harness.Order) (string, error) {
 			id := in.ID
 			return workflow.RunStep(ctx, "wait", func(ctx context.Context) (string, error) {
@@ -163,7 +163,7 @@ func gated(open <-chan struct{}, deaf bool) func(r *replica) {
 }
 
 // expire lets an executor's lease run out now.
-func expire(t *testing.T, d *fixture.Database, r *replica) {
+func expire(t *testing.T, d *fixture.Database, r *worker) {
 	t.Helper()
 	d.Expire(t, r.ExecutorID())
 }
@@ -180,7 +180,7 @@ func awaitNoSessions(t *testing.T, o *harness.Observer) {
 	harness.Await(t, "all sessions are gone", func() bool { return sessions(t, o) == "0" })
 }
 
-// log keeps a replica's lines.
+// log keeps a worker's lines.
 type log struct {
 	mu     sync.Mutex
 	buffer bytes.Buffer

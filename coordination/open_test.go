@@ -29,20 +29,20 @@ func TestFirstStartsAtTheSameTimeAllSucceed(t *testing.T) {
 		for r in select tgrelid::regclass as t from pg_trigger where tgname = 'workflow_lease_guard' and tgrelid::regclass::text like 'dbos.%'
 		loop execute format('drop trigger workflow_lease_guard on %s', r.t); end loop; end $$`)
 	require.Equal(t, "0", o.Text(t, guards))
-	replicas := make([]*coordination.Runtime, 3)
+	workers := make([]*coordination.Runtime, 3)
 	starts, ctx := errgroup.WithContext(t.Context())
-	for i := range replicas {
+	for i := range workers {
 		starts.Go(func() error {
 			var err error
-			if replicas[i], err = coordination.Open(ctx, config(d)); err != nil {
+			if workers[i], err = coordination.Open(ctx, config(d)); err != nil {
 				return err
 			}
-			return replicas[i].Launch(ctx)
+			return workers[i].Launch(ctx)
 		})
 	}
 	require.NoError(t, starts.Wait())
 	require.Equal(t, all, o.Text(t, guards))
-	for _, r := range replicas {
+	for _, r := range workers {
 		require.NoError(t, r.Shutdown(t.Context()))
 	}
 	require.Equal(t, "3", o.Text(t, `select count(*) from workflow_coordination.executor where state = 'released'`))

@@ -16,8 +16,8 @@ import (
 	"github.com/kesita/platform/test/harness/fixture"
 )
 
-// between starts a replica whose way to the database the test controls.
-func between(t *testing.T, d *fixture.Database, with timing.Timing, register func(*replica)) (*replica, *harness.Proxy) {
+// between starts a worker whose way to the database the test controls.
+func between(t *testing.T, d *fixture.Database, with timing.Timing, register func(*worker)) (*worker, *harness.Proxy) {
 	t.Helper()
 	network, through := harness.Between(t, d.WorkerURL)
 	c := config(d)
@@ -26,8 +26,8 @@ func between(t *testing.T, d *fixture.Database, with timing.Timing, register fun
 }
 
 // stepwise registers a workflow of two steps; between them it waits until open is closed, outside of any step.
-func stepwise(open <-chan struct{}) func(*replica) {
-	return func(r *replica) {
+func stepwise(open <-chan struct{}) func(*worker) {
+	return func(r *worker) {
 		workflow.Register(r, "shop.order", func(ctx workflow.Context, in harness.Order) (string, error) {
 			id := in.ID
 			if _, err := workflow.RunStep(ctx, "first", func(ctx context.Context) (string, error) { return "", r.write(ctx, "first/"+id) }); err != nil {

@@ -33,7 +33,7 @@ func newProvider(t *testing.T) *provider {
 }
 
 // call sends one request; patience is the caller's own deadline, 0 for none.
-func (p *provider) call(ctx context.Context, r *replica, patience time.Duration) error {
+func (p *provider) call(ctx context.Context, r *worker, patience time.Duration) error {
 	if patience > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, patience)
@@ -56,7 +56,7 @@ func TestNothingIsSentAfterTheLeaseIsLost(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	p := newProvider(t)
-	r := launch(t, config(d), func(*replica) {})
+	r := launch(t, config(d), func(*worker) {})
 	require.NoError(t, p.call(t.Context(), r, 0))
 	require.EqualValues(t, 1, p.hits.Load())
 	expire(t, d, r)
@@ -77,7 +77,7 @@ func TestARequestWaitsForTheDatabaseAndIsThenSent(t *testing.T) {
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)
 	p := newProvider(t)
-	r, network := between(t, d, pace(), func(r *replica) {
+	r, network := between(t, d, pace(), func(r *worker) {
 		workflow.Register(r, "shop.order", func(ctx workflow.Context, in harness.Order) (string, error) {
 			id := in.ID
 			return workflow.RunStep(ctx, "call", func(ctx context.Context) (string, error) { return id, p.call(ctx, r, 0) })
@@ -110,7 +110,7 @@ func TestARequestWaitsUntilEnoughOfTheLeaseIsLeft(t *testing.T) {
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)
 	p := newProvider(t)
-	r := launch(t, config(d), func(*replica) {})
+	r := launch(t, config(d), func(*worker) {})
 	left := func() string {
 		return o.Text(t, `select expires_at - clock_timestamp() >= $2 * interval '1 ms' from workflow_coordination.executor where executor_id = $1`,
 			r.ExecutorID(), pace().OutboundMinimum().Milliseconds())
@@ -130,7 +130,7 @@ func TestACancelledRequestDoesNotWait(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	p := newProvider(t)
-	r, network := between(t, d, pace(), func(*replica) {})
+	r, network := between(t, d, pace(), func(*worker) {})
 	network.Cut()
 	ctx, cancel := context.WithCancel(t.Context())
 	answered := make(chan error, 1)

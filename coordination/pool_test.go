@@ -19,7 +19,7 @@ import (
 )
 
 // A business pool that leads anywhere else than the lease is refused, and so is what only looks the same.
-func TestABusinessPoolLeadsWhereTheRegistryIs(t *testing.T) {
+func TestABusinessPoolLeadsToTheDatabaseOfTheLease(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	other := fixture.Copy(t)

@@ -21,16 +21,16 @@ func giveUp(t *testing.T, d *fixture.Database, o *harness.Observer, id string) {
 	o.AwaitStatus(t, "MAX_RECOVERY_ATTEMPTS_EXCEEDED", id)
 }
 
-// What the SDK gave up is adopted, signalled once by all replicas together, and settled once. A settlement that
+// What the SDK gave up is adopted, signalled once by all workers together, and settled once. A settlement that
 // fails is signalled each time and tried again until it succeeds; it never runs the workflow.
 func TestWhatTheSDKGaveUpIsSignalledOnceAndSettled(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)
 	var calls atomic.Int64
-	crew := []*replica{}
+	crew := []*worker{}
 	for range 3 {
-		var r *replica
+		var r *worker
 		c := config(d)
 		c.Settle = func(ctx context.Context, id, name string) error {
 			if calls.Add(1) <= 2 {

@@ -25,7 +25,7 @@ func TestTheLimitIsThatOfTheNewestConfigurationThatRuns(t *testing.T) {
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)
 	const limits = `select concurrency || '/' || worker_concurrency from dbos.queues where name = 'orders'`
-	start := func(version string, limit int) *replica {
+	start := func(version string, limit int) *worker {
 		c := config(d)
 		c.Timing, c.Version, c.Queues[0].Concurrency = watchful(), version, limit
 		return launch(t, c, single)
@@ -37,7 +37,7 @@ func TestTheLimitIsThatOfTheNewestConfigurationThatRuns(t *testing.T) {
 	require.Equal(t, "6/6", o.Text(t, limits), "a new setting")
 	require.NoError(t, old.stop(t.Context()))
 	start("kesita-shop-v1", 4)
-	require.Equal(t, "6/6", o.Text(t, limits), "an old replica restarts")
+	require.Equal(t, "6/6", o.Text(t, limits), "an old worker restarts")
 	require.NoError(t, next.stop(t.Context()))
 	require.NoError(t, raised.stop(t.Context()))
 	o.Await(t, "4/4", limits) // a rollback

@@ -12,8 +12,8 @@ import (
 	"github.com/kesita/platform/test/harness/fixture"
 )
 
-// readiness is a launched replica as its health sees it.
-func readiness(r *replica) *monitor.Health {
+// readiness is a launched worker as its health sees it.
+func readiness(r *worker) *monitor.Health {
 	h := monitor.NewHealth(r.Log(), pace().Shutdown)
 	h.Launched(r.Readiness())
 	return h
@@ -30,17 +30,17 @@ func TestReadinessNamesThePartThatStandsStillBeforeTheWatchdogDoes(t *testing.T)
 	for name, part := range map[string]struct {
 		check  string
 		reason event.Reason
-		stop   func(t *testing.T, d *fixture.Database, r *replica)
+		stop   func(t *testing.T, d *fixture.Database, r *worker)
 	}{
-		"Renewals": {"renewal", event.RenewalStalled, func(t *testing.T, d *fixture.Database, r *replica) {
+		"Renewals": {"renewal", event.RenewalStalled, func(t *testing.T, d *fixture.Database, r *worker) {
 			harness.Inject(t, d, harness.Fault{
 				Table: "workflow_coordination.executor", On: "update", Code: "55000", When: "new.executor_id = '" + r.id() + "'",
 			})
 		}},
-		"Scans": {"scan", event.ScanStalled, func(t *testing.T, d *fixture.Database, _ *replica) {
+		"Scans": {"scan", event.ScanStalled, func(t *testing.T, d *fixture.Database, _ *worker) {
 			harness.Watch(t, d).Exec(t, `alter function workflow_coordination.recovery_candidates rename to out_of_reach`)
 		}},
-		"Probes": {"probe", event.ProbeStalled, func(t *testing.T, d *fixture.Database, r *replica) {
+		"Probes": {"probe", event.ProbeStalled, func(t *testing.T, d *fixture.Database, r *worker) {
 			harness.Inject(t, d, harness.Fault{
 				Table: "dbos.workflow_status", On: "update", Code: "55000", When: "new.queue_name = 'kesita-probe-" + r.id() + "' and new.status = 'PENDING'",
 			})

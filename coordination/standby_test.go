@@ -30,7 +30,7 @@ func TestAStandbyConfirmsNoLease(t *testing.T) {
 	standby := started(t, func() (*postgres.Server, error) { return primary.Standby(t.Context(), "next", postgres.Options{}) })
 	p := newProvider(t)
 	// Production's pace: what is tested is who answers, not how fast.
-	r, network := between(t, d, timing.Production(), func(*replica) {})
+	r, network := between(t, d, timing.Production(), func(*worker) {})
 	require.NoError(t, p.call(t.Context(), r, 0))
 	awaitReplayed(t, standby, d, r)
 
@@ -73,7 +73,7 @@ func started(t *testing.T, start func() (*postgres.Server, error)) *postgres.Ser
 func address(s *postgres.Server) string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(s.Port())) }
 
 // awaitReplayed waits until the standby has the executor's row: without it nothing could be confirmed by mistake.
-func awaitReplayed(t *testing.T, standby *postgres.Server, d *fixture.Database, r *replica) {
+func awaitReplayed(t *testing.T, standby *postgres.Server, d *fixture.Database, r *worker) {
 	t.Helper()
 	conn, err := pgx.Connect(t.Context(), standby.AdminURL(d.Name))
 	require.NoError(t, err)
@@ -88,7 +88,7 @@ func awaitReplayed(t *testing.T, standby *postgres.Server, d *fixture.Database, 
 
 // awaitState checks the lease until the database answers with this SQLSTATE, and returns that answer. A lease that is
 // confirmed fails the test.
-func awaitState(t *testing.T, r *replica, state string) (answer error) {
+func awaitState(t *testing.T, r *worker, state string) (answer error) {
 	t.Helper()
 	harness.Await(t, "a check of the lease is answered with "+state, func() bool {
 		_, answer = r.CheckLease(t.Context())

@@ -12,7 +12,7 @@ import (
 	"github.com/kesita/platform/test/harness/fixture"
 )
 
-// summary is the line that a live replica repeats. A field that the line lacks stays nil.
+// summary is the line that a live worker repeats. A field that the line lacks stays nil.
 type summary struct {
 	Operation  event.Operation `json:"operation"`
 	Reason     event.Reason    `json:"reason"`
@@ -39,8 +39,8 @@ func (l *log) summaries(t *testing.T) (found []summary) {
 	return found
 }
 
-// Silence can be alerted on and live replicas can be counted, from one line of each.
-func TestALaunchedReplicaKeepsSayingThatItsLeaseIsActiveAndHowOldItsPartsAre(t *testing.T) {
+// Silence can be alerted on and live workers can be counted, from one line of each.
+func TestALaunchedWorkerKeepsSayingThatItsLeaseIsActiveAndHowOldItsPartsAre(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)

@@ -19,8 +19,8 @@ import (
 
 const mayVanish = `select phase % 2 = 0 from workflow_coordination.executor where executor_id = $1::uuid`
 
-// launchEarly returns a replica that may be taken over early and has looked at its peers. Its lease outlasts the test.
-func launchEarly(t *testing.T, o *harness.Observer, c coordination.Config, register func(*replica)) *replica {
+// launchEarly returns a worker that may be taken over early and has looked at its peers. Its lease outlasts the test.
+func launchEarly(t *testing.T, o *harness.Observer, c coordination.Config, register func(*worker)) *worker {
 	t.Helper()
 	c.NoEarlyTakeover, c.Timing = false, timing.Production()
 	c.Timing.Lease, c.Timing.Scan = time.Hour, time.Second
@@ -29,7 +29,7 @@ func launchEarly(t *testing.T, o *harness.Observer, c coordination.Config, regis
 	return r
 }
 
-func awaitLooks(t *testing.T, o *harness.Observer, r *replica, looks int) {
+func awaitLooks(t *testing.T, o *harness.Observer, r *worker, looks int) {
 	t.Helper()
 	for range looks {
 		o.Await(t, "true", `select bool_or(query_start > $1::text::timestamptz) from pg_stat_activity where application_name = 'kesita:' || $2

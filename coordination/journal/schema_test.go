@@ -57,7 +57,7 @@ func TestTheNewestFenceStaysInWhateverOrderMigrationsRun(t *testing.T) {
 	t.Parallel()
 	older, newer := journal.ThisBuild(), successor(1)
 	for name, order := range map[string][]journal.Build{
-		"AnOldReplicaIsCreatedAgain": {older, newer, older},
+		"AnOldWorkerIsCreatedAgain": {older, newer, older},
 		"ARollback":                  {newer, older, older},
 		"ARollbackAndTheNextDeploy":  {older, newer, older, newer},
 	} {

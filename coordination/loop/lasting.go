@@ -8,14 +8,14 @@ import (
 	"github.com/kesita/platform/coordination/event"
 )
 
-// Lasting returns once for a loop whose failures end no process, and logs an error when once has failed for longer than limit.
-// It logs that one time, until once succeeds again.
-func Lasting(log *event.Log, part string, limit time.Duration, once func(context.Context) error) func(context.Context) {
+// Lasting wraps the turn of a loop whose failures do not end the process. It logs one error when turn has failed for longer than limit,
+// and none again until turn has succeeded.
+func Lasting(log *event.Log, part string, limit time.Duration, turn func(context.Context) error) func(context.Context) {
 	var since time.Time // of the first failure in a row; zero after a success
 	told := false
 	return func(ctx context.Context) {
 		began := time.Now()
-		err := once(ctx)
+		err := turn(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return // a stop is no failure

@@ -25,7 +25,7 @@ type Service interface {
 // Loop runs one function over and over in the background. Make it with New.
 type Loop struct {
 	every func() time.Duration
-	once  func(context.Context)
+	turn  func(context.Context)
 	woken chan struct{}
 
 	// guards everything below
@@ -35,10 +35,10 @@ type Loop struct {
 	stopped bool
 }
 
-// New returns a loop that calls once immediately, and again every() after the previous call began, or right away when that
+// New returns a loop that calls turn immediately, and again every() after the previous call began, or right away when that
 // call took longer.
-func New(every func() time.Duration, once func(context.Context)) *Loop {
-	return &Loop{every: every, once: once, woken: make(chan struct{}, 1)}
+func New(every func() time.Duration, turn func(context.Context)) *Loop {
+	return &Loop{every: every, turn: turn, woken: make(chan struct{}, 1)}
 }
 
 // Every is a fixed period for New.
@@ -93,7 +93,7 @@ func (l *Loop) run(ctx context.Context, done chan struct{}) {
 	defer close(done)
 	for ctx.Err() == nil {
 		began := time.Now()
-		l.once(ctx)
+		l.turn(ctx)
 		timer := time.NewTimer(l.every() - time.Since(began))
 		select {
 		case <-ctx.Done():

@@ -87,7 +87,7 @@ func TestTheSameIDIsSubmittedOnce(t *testing.T) {
 }
 
 // A repeated submission in a transaction that stays open holds up neither its workflow nor the queue behind it: a lock
-// on the first one in line would make every replica's claim contend for as long.
+// on the first one in line would make every worker's claim contend for as long.
 func TestARepeatedSubmissionLocksNothing(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)

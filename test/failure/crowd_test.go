@@ -12,17 +12,17 @@ import (
 	"github.com/kesita/platform/test/harness/fixture"
 )
 
-// A crowd of replicas serves a queue with little room for all of them together.
+// A crowd of workers serves a queue with little room for all of them together.
 const (
 	crowd, room = 4, 8
 	backlog     = 100
 	// fewPolls is what "a few polling intervals" means here, as in coordination/journal.
 	fewPolls = 5
-	// business and journal are the connections that each replica may have.
+	// business and journal are the connections that each worker may have.
 	business, journaling = 2, 6
 )
 
-// A dead worker's backlog comes back at once, and four replicas look for it. Their claims contend, and yet the
+// A dead worker's backlog comes back at once, and four workers look for it. Their claims contend, and yet the
 // queue never stands still for more than a few polls. Then a rolling restart doubles them: each of the eight gets ready and
 // keeps to its connections, and together they never run more than the queue allows.
 func TestACrowdTakesABacklogWithoutGapsAndKeepsItsLimits(t *testing.T) {

@@ -69,7 +69,7 @@ func TestADeadWorkersWorkIsTakenOverWithinTheBoundWhateverItIs(t *testing.T) {
 	f.mustStopCleanly(t)
 }
 
-// With a limit of one on all replicas together, the place of a dead holder comes back, and is taken by one at a
+// With a limit of one on all workers together, the place of a dead holder comes back, and is taken by one at a
 // time all along.
 func TestThePlaceOfADeadWorkerComesBackAndIsNeverTakenTwice(t *testing.T) {
 	share(t)
@@ -99,8 +99,8 @@ func TestThePlaceOfADeadWorkerComesBackAndIsNeverTakenTwice(t *testing.T) {
 	f.mustStopCleanly(t)
 }
 
-// A replica whose own queues are full still takes over from a dead peer: scanning is no work of a queue.
-func TestAReplicaWithoutRoomStillTakesOver(t *testing.T) {
+// A worker whose own queues are full still takes over from a dead peer: scanning is no work of a queue.
+func TestAWorkerWithoutRoomStillTakesOver(t *testing.T) {
 	share(t)
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)

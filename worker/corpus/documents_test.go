@@ -55,11 +55,11 @@ func TestTheDocumentsOfAWorkerLostWhileItReadsAreReadWholeByItsPeer(t *testing.T
 			for file := range files {
 				submitted(t, s, corpus.Request{ID: file, Source: server.URL + "/" + file})
 			}
-			lost := replica(t, s, calm, "WEB_HOSTS=127.0.0.1")
+			lost := startWorker(t, s, calm, "WEB_HOSTS=127.0.0.1")
 			harness.Await(t, "all are being read", func() bool { return int(reads.Load()) >= len(files) })
 			lost.lose(t, s, signal)
 			close(free)
-			replica(t, s, calm, "WEB_HOSTS=127.0.0.1")
+			startWorker(t, s, calm, "WEB_HOSTS=127.0.0.1")
 			for file := range files {
 				ended(t, s, file)
 			}

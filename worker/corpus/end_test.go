@@ -38,7 +38,7 @@ func TestTheEndOfAJob(t *testing.T) {
 		_, _ = io.WriteString(w, r.URL.Path)
 	}))
 	t.Cleanup(server.Close)
-	replica(t, s, calm, "WEB_HOSTS=127.0.0.1", "QUEUE_CONCURRENCY=1", "RETENTION=24h")
+	startWorker(t, s, calm, "WEB_HOSTS=127.0.0.1", "QUEUE_CONCURRENCY=1", "RETENTION=24h")
 
 	t.Run("ACancelledWorkflowEndsItsJobAsCancelledAndALateStepPublishesNothing", func(t *testing.T) {
 		running := submitted(t, s, corpus.Request{Source: server.URL + "/slow"})

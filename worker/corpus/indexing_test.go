@@ -66,7 +66,7 @@ func TestAWorkerLostInTheMiddleOfAPublicationLeavesATrueIndex(t *testing.T) {
 				submitted(t, s, corpus.Request{ID: job, Source: job})
 			}
 			dir := folder(t, files)
-			lost := replica(t, s, calm, "BLOB_URL="+dir)
+			lost := startWorker(t, s, calm, "BLOB_URL="+dir)
 			const drafts = `select count(*) from corpus.document where published_at is null`
 			harness.Await(t, "each job has a draft", func() bool { return count(t, s, drafts) == 3 })
 			require.Empty(t, titles(t, s, "second"), "half a document is not found")
@@ -77,7 +77,7 @@ func TestAWorkerLostInTheMiddleOfAPublicationLeavesATrueIndex(t *testing.T) {
 			removed, err := index.Remove(t.Context(), s, "file://"+dir+"/removed")
 			require.NoError(t, err)
 			require.EqualValues(t, 1, removed)
-			replica(t, s, calm, "BLOB_URL="+dir)
+			startWorker(t, s, calm, "BLOB_URL="+dir)
 			harness.Await(t, "the peer has ended all workflows", func() bool {
 				return count(t, s, `select count(*) from dbos.workflow_status where name = $1 and status = 'SUCCESS'`, corpus.Workflow) == 3
 			})

@@ -87,13 +87,13 @@ func startThrough(t *testing.T, command []string, environ ...string) *process {
 	return p
 }
 
-// replica is a worker in a fifth of production's timing: short, and still wide enough for a busy machine.
-func replica(t *testing.T, s corpustest.Service, more ...string) *process {
+// startWorker starts a worker process in a fifth of production's timing: short, and still wide enough for a busy machine.
+func startWorker(t *testing.T, s corpustest.Service, more ...string) *process {
 	t.Helper()
 	return start(t, append([]string{"DATABASE_URL=" + s.WorkerURL, "HTTP_ADDRESS=127.0.0.1:0", "TIMING=0.2"}, more...)...)
 }
 
-// calm is for a replica whose lease no test waits for: its statements and its watchdog leave a busy machine more room.
+// calm is for a worker whose lease no test waits for: its statements and its watchdog leave a busy machine more room.
 const calm = "TIMING=0.5"
 
 // output collects what a process writes.
@@ -132,7 +132,7 @@ func TestTheJobOfAKilledWorkerIsDoneOnceByItsPeer(t *testing.T) {
 		_, _ = io.WriteString(w, "<title>Basalt</title><p>Columns of cooled rock. "+leak.Secret())
 	}))
 	t.Cleanup(server.Close)
-	workers := []*process{replica(t, s, "WEB_HOSTS=127.0.0.1"), replica(t, s, "WEB_HOSTS=127.0.0.1")}
+	workers := []*process{startWorker(t, s, "WEB_HOSTS=127.0.0.1"), startWorker(t, s, "WEB_HOSTS=127.0.0.1")}
 	made := submitted(t, s, corpus.Request{Source: server.URL + "/basalt.html?signature=" + leak.Secret()})
 	<-asked
 

@@ -21,7 +21,7 @@ func TestARealWorkerFailsTheJobOfAnExhaustedWorkflow(t *testing.T) {
 	_, err := s.Exec(t.Context(), `update dbos.workflow_status set status = 'MAX_RECOVERY_ATTEMPTS_EXCEEDED', recovery_attempts = 4, queue_name = null
 		where workflow_uuid = $1`, made.WorkflowID)
 	require.NoError(t, err)
-	w := replica(t, s)
+	w := startWorker(t, s)
 	var job index.Job
 	require.Eventually(t, func() bool { job = s.Job(t, made.JobID); return job.Finished() }, patience, poll)
 	require.Equal(t, index.Failed, job.State)

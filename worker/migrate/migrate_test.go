@@ -36,7 +36,7 @@ func TestARepeatedMigrationChangesNothing(t *testing.T) {
 	require.Equal(t, before, shape(t, d))
 }
 
-// Replicas and deployments may all migrate at once; the SDK alone would make all but one of them fail.
+// Workers and deployments may all migrate at once; the SDK alone would make all but one of them fail.
 func TestFourMigrationsOfAnEmptyDatabaseAtOnceAllSucceed(t *testing.T) {
 	t.Parallel()
 	d := fixture.Unmigrated(t)

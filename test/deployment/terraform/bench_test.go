@@ -1,5 +1,5 @@
-// Package terraform_test owns what must hold of every module, composition and environment: their form, their
-// documents, their rules, and what a plan of each environment says. It applies nothing; test/deployment/azure does.
+// Package terraform_test checks every module, composition and environment: their form, their pages, their rules, and the plan of
+// each environment. It applies nothing; test/deployment/azure does.
 package terraform_test
 
 import (

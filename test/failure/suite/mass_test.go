@@ -14,7 +14,7 @@ func TestARecoveryKeepsMetadataAndCapsAndRemovesProbes(t *testing.T) {
 	t.Parallel()
 	for name, run := range map[string]func(*testing.T){
 		"DirectAndChildWorkflowsKeepTheirMetadata": metadataIsKept,
-		"TwoReplicasRecoverAMassUnderTheGlobalCap": massRecovery,
+		"TwoWorkersRecoverAMassUnderTheGlobalCap": massRecovery,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -57,7 +57,7 @@ func metadataIsKept(t *testing.T) {
 	second.MustStopCleanly(t)
 }
 
-// massRecovery: sixty workflows that one lost worker ran come back to two replicas, which never run more than the cap of
+// massRecovery: sixty workflows that one lost worker ran come back to two workers, which never run more than the cap of
 // four at a time. Gates hold each group while an observer counts it: a claim itself would see no other claim of its moment.
 func massRecovery(t *testing.T) {
 	const total, limit = 60, 4
@@ -70,9 +70,9 @@ func massRecovery(t *testing.T) {
 	first.Kill(t)
 	o.Exec(t, `update dbos.workflow_status set queue_name = 'orders', status = 'PENDING', executor_id = $1, recovery_attempts = 1,
 		started_at_epoch_ms = extract(epoch from now()) * 1000 where workflow_uuid like 'mass%'`, lost)
-	var replicas []*harness.Worker
+	var workers []*harness.Worker
 	for range 2 {
-		replicas = append(replicas, harness.Start(t, environment(d, "QUEUE_CONCURRENCY=4")))
+		workers = append(workers, harness.Start(t, environment(d, "QUEUE_CONCURRENCY=4")))
 	}
 	const claimed = `from dbos.workflow_status where queue_name = 'orders' and status = 'PENDING' and executor_id <> $1`
 	for range total / limit {
@@ -82,8 +82,8 @@ func massRecovery(t *testing.T) {
 		o.Await(t, "0", `select count(*) `+claimed+` and exists (select from shop.orders where id = 'gate/' || workflow_uuid)`, lost)
 	}
 	require.Equal(t, total, number(t, o, `select count(*) from dbos.workflow_status where workflow_uuid like 'mass%' and status = 'SUCCESS' and recovery_attempts = 2`), "claimed once each")
-	require.Equal(t, 1, count(replicas, "executor_recovery", "peer_expired"))
-	for _, r := range replicas {
+	require.Equal(t, 1, count(workers, "executor_recovery", "peer_expired"))
+	for _, r := range workers {
 		r.MustStopCleanly(t)
 	}
 }

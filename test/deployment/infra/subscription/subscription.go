@@ -1,9 +1,8 @@
 // Package subscription looks at a deployment, and breaks it, as anybody can who may sign in to its Azure subscription: through
 // Resource Manager and nothing else.
 //
-// It owns the client of these tests. ARM_* variables say which subscription is meant and who asks, as they do for Terraform;
-// they are authoritative, and whether Azure or the stand-in answers is not known here. It must not know modules or
-// services. Its answer to failure is an error that names what is missing or what Azure said.
+// The ARM_* variables say which subscription is meant and who asks, as they do for Terraform. So the same code talks to Azure and to
+// the stand-in.
 package subscription
 
 import (

@@ -1,11 +1,7 @@
-// Package mirror owns where Terraform finds its providers on a machine that reaches no public registry: a file-system
-// mirror in the user's cache, built from the providers' own Go modules, which test/deployment/providers pins.
+// Package mirror builds Terraform's providers from their Go modules, for a machine that cannot reach the public registry. They go to a
+// file-system mirror in the user's cache, and are built again when their pins in test/deployment/providers change.
 //
-// The go.mod and go.sum of a provider are authoritative: the mirror holds what they say, and is built again when they
-// change. It knows no configuration that uses the providers, and nothing of it is part of the source tree.
-//
-// Its answer to failure: a provider is built beside its place and moved there whole, so that an interrupted build leaves no
-// half of one; the next run begins again. Where the registry answers, nothing is built, and Terraform asks it.
+// A provider is built beside its place and then moved there, so an interrupted build leaves nothing half done.
 package mirror
 
 import (

@@ -40,10 +40,10 @@ func TestAReminderIsNotedOnceAndMailed(t *testing.T) {
 func TestAPeerFinishesWhatAKilledWorkerBegan(t *testing.T) {
 	t.Parallel()
 	d := fixture.Deploy(t, invoices.Service())
-	replicas := map[string]*harness.Worker{}
+	workers := map[string]*harness.Worker{}
 	for range 2 {
 		w := harness.StartProgram(t, "../../cmd/invoices", harness.Environment(d, "TIMING=0.5", "EARLY_TAKEOVER=true"))
-		replicas[w.AwaitReady(t)] = w
+		workers[w.AwaitReady(t)] = w
 	}
 
 	look := harness.Watch(t, d)
@@ -54,7 +54,7 @@ func TestAPeerFinishesWhatAKilledWorkerBegan(t *testing.T) {
 	require.NoError(t, client.Submit(t.Context(), d.Connect(t, d.APIURL), request))
 	look.AwaitStatus(t, "PENDING", "remind/2026-0001")
 	killed := look.Holder(t, "remind/2026-0001")
-	replicas[killed].Kill(t)
+	workers[killed].Kill(t)
 	look.Exec(t, `commit`)
 
 	look.AwaitStatus(t, "SUCCESS", "remind/2026-0001")
