@@ -43,11 +43,11 @@ services:
     network_mode: none
     environment:
       ADMIN_DATABASE_URL: postgres://postgres:${PASSWORD}@/postgres?host=/var/run/postgresql
-      PRODUCT_DATABASE_URL: postgres://product_migrator:${PASSWORD}@/product?host=/var/run/postgresql
+      PRODUCT_OPERATOR_DATABASE_URL: postgres://product_owner:${PASSWORD}@/product?host=/var/run/postgresql
       PRODUCT_WORKER_PASSWORD: ${PASSWORD}
       PRODUCT_API_PASSWORD: ${PASSWORD}
       PRODUCT_READER_PASSWORD: ${PASSWORD}
-      CORPUS_DATABASE_URL: postgres://corpus_migrator:${PASSWORD}@/corpus?host=/var/run/postgresql
+      CORPUS_OPERATOR_DATABASE_URL: postgres://corpus_owner:${PASSWORD}@/corpus?host=/var/run/postgresql
       CORPUS_WORKER_PASSWORD: ${PASSWORD}
       CORPUS_API_PASSWORD: ${PASSWORD}
       CORPUS_READER_PASSWORD: ${PASSWORD}
@@ -104,11 +104,11 @@ services:
       PRODUCT_DATABASE_URL: postgres://product_reader@/product?host=/var/run/postgresql
       PRODUCT_API_DATABASE_URL: postgres://product_api@/product?host=/var/run/postgresql
       PRODUCT_WORKER_DATABASE_URL: postgres://product_worker@/product?host=/var/run/postgresql
-      PRODUCT_OPERATOR_DATABASE_URL: postgres://product_migrator@/product?host=/var/run/postgresql
+      PRODUCT_OPERATOR_DATABASE_URL: postgres://product_owner@/product?host=/var/run/postgresql
       CORPUS_DATABASE_URL: postgres://corpus_reader@/corpus?host=/var/run/postgresql
       CORPUS_API_DATABASE_URL: postgres://corpus_api@/corpus?host=/var/run/postgresql
       CORPUS_WORKER_DATABASE_URL: postgres://corpus_worker@/corpus?host=/var/run/postgresql
-      CORPUS_OPERATOR_DATABASE_URL: postgres://corpus_migrator@/corpus?host=/var/run/postgresql
+      CORPUS_OPERATOR_DATABASE_URL: postgres://corpus_owner@/corpus?host=/var/run/postgresql
     ports: ["127.0.0.1:${CONSOLE_PORT:-18470}:8080"]
     healthcheck:
       test: [CMD, /service, console, --address, ":8080", --ready]

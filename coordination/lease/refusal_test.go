@@ -40,7 +40,7 @@ func TestRefusal(t *testing.T) {
 		requireAllPass(t, d.As(t, d.Executor(t, longLease)), all)
 	})
 
-	t.Run("TheMigratorIsNotGuarded", func(t *testing.T) {
+	t.Run("TheOwnerIsNotGuarded", func(t *testing.T) {
 		requireAllPass(t, owner, all)
 	})
 

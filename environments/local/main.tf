@@ -7,7 +7,7 @@ locals {
   # What a production server verifies by TLS is here a socket that only these containers share.
   socket = "/var/run/postgresql"
 
-  logins = toset(concat(["postgres", "console"], [for pair in setproduct(local.services, ["migrator", "worker", "api", "reader"]) : join("_", pair)]))
+  logins = toset(concat(["postgres", "console"], [for pair in setproduct(local.services, ["owner", "worker", "api", "reader"]) : join("_", pair)]))
 
   passwords = sensitive({ for login in local.logins : login => terraform_data.password[login].output })
 
@@ -128,7 +128,7 @@ resource "docker_container" "migrate" {
     ["ADMIN_DATABASE_URL=postgres://postgres:${local.passwords["postgres"]}@/postgres?host=${local.socket}"],
     flatten([
       for service in local.services : concat(
-        ["${upper(service)}_DATABASE_URL=postgres://${service}_migrator:${local.passwords["${service}_migrator"]}@/${service}?host=${local.socket}"],
+        ["${upper(service)}_OPERATOR_DATABASE_URL=postgres://${service}_owner:${local.passwords["${service}_owner"]}@/${service}?host=${local.socket}"],
         [for kind in ["worker", "api", "reader"] : "${upper(service)}_${upper(kind)}_PASSWORD=${local.passwords["${service}_${kind}"]}"],
       )
     ]),
@@ -294,7 +294,7 @@ resource "docker_container" "console" {
     ["CONSOLE_NAME=${var.name}", "CONSOLE_TOKEN=${local.passwords["console"]}"],
     flatten([
       for service in local.services : [
-        for kind, prefix in { reader = "", api = "API_", worker = "WORKER_", migrator = "OPERATOR_" } :
+        for kind, prefix in { reader = "", api = "API_", worker = "WORKER_", owner = "OPERATOR_" } :
         "${upper(service)}_${prefix}DATABASE_URL=postgres://${service}_${kind}:${local.passwords["${service}_${kind}"]}@/${service}?host=${local.socket}"
       ]
     ]),

@@ -5,11 +5,11 @@ output "console" {
 }
 
 output "database_urls" {
-  description = "Databases as this machine sees them, by service and login: api submits work, reader looks, worker is fenced, migrator owns."
+  description = "Databases as this machine sees them, by service and login: api submits work, reader looks, worker is fenced, owner migrates and repairs."
   sensitive   = true
   value = {
     for service in local.services : service => {
-      for kind in ["api", "reader", "worker", "migrator"] : kind =>
+      for kind in ["api", "reader", "worker", "owner"] : kind =>
       "postgres://${service}_${kind}:${local.passwords["${service}_${kind}"]}@127.0.0.1:${docker_container.postgres.ports[0].external}/${service}?sslmode=disable"
     }
   }

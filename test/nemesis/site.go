@@ -62,7 +62,7 @@ func newSite(ctx context.Context, dir string) (*site, error) {
 	s.ways = append(s.ways, s.front)
 	s.logins = migrate.Bootstrap{
 		AdminURL: s.server.AdminURL(postgres.Superuser), Database: "load",
-		Owner: login("migrator"), Worker: login("worker"), API: login("api"), Reader: login("reader"),
+		Owner: login("owner"), Worker: login("worker"), API: login("api"), Reader: login("reader"),
 	}
 	if err := s.migrate(ctx); err != nil {
 		return s, err

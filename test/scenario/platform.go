@@ -24,7 +24,7 @@ type platform interface {
 
 // place is where this machine finds the platform.
 type place struct {
-	// databases are URLs, by service and login: api, reader, worker, migrator.
+	// databases are URLs, by service and login: api, reader, worker, owner.
 	databases map[string]map[string]string
 	// provider is the provider's URL, documents the one at which the workers find the documents.
 	provider, documents string

@@ -70,7 +70,7 @@ func writeEnvironment(path string, databases map[string]map[string]string) error
 	}
 	var lines strings.Builder
 	for _, service := range slices.Sorted(maps.Keys(databases)) {
-		for kind, login := range map[string]string{"": "reader", "API_": "api", "WORKER_": "worker", "OPERATOR_": "migrator"} {
+		for kind, login := range map[string]string{"": "reader", "API_": "api", "WORKER_": "worker", "OPERATOR_": "owner"} {
 			fmt.Fprintf(&lines, "export %s_%sDATABASE_URL=%s\n", strings.ToUpper(service), kind, quoted(databases[service][login]))
 		}
 	}

@@ -52,7 +52,7 @@ func (p *processes) start(ctx context.Context, folder string, _ []document) (pla
 	for _, service := range services.All() {
 		logins := bootstrap(p.server, service.Schema)
 		found.databases[service.Schema] = urls(p.server, logins)
-		group.Go(func() error { return create(migrating, logins, found.databases[service.Schema]["migrator"], service) })
+		group.Go(func() error { return create(migrating, logins, found.databases[service.Schema]["owner"], service) })
 	}
 	if err := group.Wait(); err != nil {
 		return place{}, err
@@ -99,7 +99,7 @@ func bootstrap(server *postgres.Server, schema string) migrate.Bootstrap {
 	}
 	return migrate.Bootstrap{
 		AdminURL: server.AdminURL(postgres.Superuser), Database: schema,
-		Owner: login("migrator"), Worker: login("worker"), API: login("api"), Reader: login("reader"),
+		Owner: login("owner"), Worker: login("worker"), API: login("api"), Reader: login("reader"),
 	}
 }
 

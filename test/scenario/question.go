@@ -20,7 +20,7 @@ const (
 
 // signIn creates the tenant and a user, as an operator does.
 func (s *scenario) signIn(ctx context.Context) error {
-	owner, err := pgx.Connect(ctx, s.place.databases["product"]["migrator"])
+	owner, err := pgx.Connect(ctx, s.place.databases["product"]["owner"])
 	if err != nil {
 		return err
 	}

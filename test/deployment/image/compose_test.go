@@ -146,7 +146,7 @@ func TestComposeRunsOneWorkerOfEachService(t *testing.T) {
 	}
 
 	t.Run("ItDoesItsJob", func(t *testing.T) {
-		const owner = "PRODUCT_OPERATOR_DATABASE_URL=postgres://product_migrator:s3cretOfSixteen16@/product?host=/var/run/postgresql"
+		const owner = "PRODUCT_OPERATOR_DATABASE_URL=postgres://product_owner:s3cretOfSixteen16@/product?host=/var/run/postgresql"
 		p.tool(t, owner, "", "tenant", "create", "harbour")
 		key := p.tool(t, owner, "", "tenant", "grant", "harbour", "ada")
 		require.Contains(t, p.tool(t, api+" TENANT_KEY="+key, story, "task", "submit", "--tenant", "harbour", "--wait", "-"), "done")
