@@ -17,10 +17,11 @@ import (
 
 	"github.com/kesita/platform/coordination/inspect"
 	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/coordination/sqlfile"
 )
 
-//go:embed sql/executors.sql
-var executorsSQL string
+//go:embed executors.sql
+var queries sqlfile.Queries
 
 type executorsCommand struct {
 	database
@@ -70,7 +71,7 @@ func (c executorsCommand) Run(ctx context.Context, s *session) error {
 }
 
 func (c executorsCommand) read(ctx context.Context, pool *pgxpool.Pool) ([]executor, error) {
-	rows, err := pool.Query(ctx, executorsSQL, c.Limit+1)
+	rows, err := pool.Query(ctx, queries.Get("executors"), c.Limit+1)
 	if err != nil {
 		return nil, err
 	}

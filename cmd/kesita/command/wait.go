@@ -2,7 +2,6 @@ package command
 
 import (
 	"context"
-	_ "embed"
 	"errors"
 	"fmt"
 	"time"
@@ -14,9 +13,6 @@ import (
 
 // exitTimedOut is the status that timeout(1) has.
 const exitTimedOut = 124
-
-//go:embed sql/living.sql
-var livingSQL string
 
 // waiting are the flags of a command that can wait for its work.
 type waiting struct {
@@ -98,7 +94,7 @@ func (s sight) who(ctx context.Context, pool *pgxpool.Pool, version, queue strin
 		return printable(s.waitsFor), false, nil
 	}
 	var living int
-	if err := pool.QueryRow(ctx, livingSQL, version).Scan(&living); err != nil {
+	if err := pool.QueryRow(ctx, queries.Get("living"), version).Scan(&living); err != nil {
 		return "", false, fmt.Errorf("count workers: %w", err)
 	}
 	if living == 0 {
