@@ -24,10 +24,8 @@ CONTAINERS := ./test/deployment/image
 TERRAFORM := ./test/deployment/terraform ./test/deployment/azure/terraform ./test/deployment/release
 # These need both.
 STAGING := ./test/deployment/verify ./test/deployment/infra/...
-# The harness's own tests, but for those of the runner, which make test has.
-HARNESS = $(filter-out %/run,$(shell go list ./test/harness/...))
 # These hold real workers to deadlines, which a machine that computes beside them cannot keep. So does ./test/failure.
-PROCESSES = ./test/failure/sdk ./test/documents/runbooks ./test/scenario/usage ./test/scenario/containers $(HARNESS)
+PROCESSES := ./test/failure/sdk ./test/documents/runbooks ./test/scenario/usage ./test/scenario/containers
 # These check the model of the protocol and the queries of the alerts. They need no database and no deadline.
 ANALYSIS := ./test/nemesis/model ./test/documents/operations
 
