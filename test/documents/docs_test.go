@@ -161,17 +161,18 @@ var migrations embed.FS
 // What a person who was called pastes into any shell.
 func TestTheAccessOfAnOperatorIsThatOfEachLogin(t *testing.T) {
 	t.Parallel()
-	block := regexp.MustCompile("(?s)```sh access\n(.*?)```").FindStringSubmatch(read(t, "docs/operations.md").text)
+	block := regexp.MustCompile("(?s)```sh access\n(.*?)```.*?```sh\n(export ADMIN.*?)```").FindStringSubmatch(read(t, "docs/operations.md").text)
 	require.NotNil(t, block)
 	programs := t.TempDir()
 	// az keyvault secret show --vault-name VAULT --name NAME ...: a password that tells its name
 	require.NoError(t, os.WriteFile(filepath.Join(programs, "az"), []byte("#!/bin/sh\necho \"of-$7\"\n"), 0o700))
 	require.NoError(t, os.WriteFile(filepath.Join(programs, "psql"), []byte("#!/bin/sh\necho \"$PGPASSWORD for $2 $1\"\n"), 0o700))
-	shell := exec.CommandContext(t.Context(), "sh", "-eu", "-c", block[1]+`env; psql "$PRODUCT_DATABASE_URL" -X`)
+	shell := exec.CommandContext(t.Context(), "sh", "-eu", "-c", block[1]+block[2]+`env; psql "$PRODUCT_DATABASE_URL" -X`)
 	shell.Env = []string{"PATH=" + programs + ":" + os.Getenv("PATH")}
 	said, err := shell.CombinedOutput()
 	require.NoError(t, err, "%s", said)
 	require.Contains(t, string(said), "of-product-reader for -X postgres://product_reader@kesita-production.")
+	require.Contains(t, string(said), "ADMIN_DATABASE_URL=postgres://kesita_administrator:of-administrator@kesita-production.")
 	for variable, login := range map[string]string{"": "reader", "WORKER_": "worker", "OPERATOR_": "owner"} {
 		for _, service := range services.Names() {
 			require.Contains(t, "\n"+string(said), fmt.Sprintf("\n%s_%sDATABASE_URL=postgres://%s_%s:of-%s-%s@kesita-production.", strings.ToUpper(service), variable, service, login, service, login))
@@ -196,6 +197,22 @@ func TestEveryMakeTargetIsThere(t *testing.T) {
 		}
 	}
 	require.True(t, found["demo"] && found["test"])
+}
+
+// go test passes when it finds no test of a name.
+func TestEveryTestThatACommandNamesIsThere(t *testing.T) {
+	t.Parallel()
+	test, folder := regexp.MustCompile(`go test .*-run '?(Test\w+)`), regexp.MustCompile(` \./(\S+)`)
+	count := 0
+	for _, p := range pages(t) {
+		for _, line := range p.code() {
+			if name := test.FindStringSubmatch(line); name != nil {
+				count++
+				require.True(t, strings.Contains(testsOf(t, folder.FindStringSubmatch(line)[1]), "\nfunc "+name[1]), "%s: %s", p.path, line)
+			}
+		}
+	}
+	require.Positive(t, count)
 }
 
 // Every command line is parsed, with --help so that nothing runs.

@@ -68,18 +68,28 @@ func TestTheGuideWorks(t *testing.T) {
 		administrator.exec(t, statement)
 	}
 	t.Cleanup(func() { administrator.exec(t, `drop database invoices with (force)`) })
-	url := func(login string) string {
+	for _, login := range []string{"owner", "worker", "api"} {
 		administrator.exec(t, `alter role invoices_`+login+` password '`+strings.ToUpper(login)+`-PASSWORD'`)
-		return server.URL("invoices_"+login, strings.ToUpper(login)+"-PASSWORD", "invoices")
+	}
+	page, err := os.ReadFile(guide)
+	require.NoError(t, err)
+	lines := regexp.MustCompile(`(?m)^(DATABASE_URL=.*) go run \./cmd/(\w+)(.*)$`).FindAllStringSubmatch(string(page), -1)
+	require.Len(t, lines, 3, "step 4: migrate, start a worker, submit")
+	run := func(line []string, more ...string) *process {
+		environ := strings.NewReplacer("'", "", "localhost", fmt.Sprint("127.0.0.1:", server.Port())).Replace(line[1])
+		built := program(t, map[string]string{"invoices": "worker", "remind": "api"}[line[2]])
+		return launch(t, built, append(strings.Fields(environ), more...), strings.Fields(line[3])...)
 	}
 
-	out := start(t, []string{"DATABASE_URL=" + url("owner")}, "migrate").wait(t)
+	out := run(lines[0]).wait(t)
 	require.Equal(t, 0, out.code, out.stderr)
-	worker := start(t, []string{"DATABASE_URL=" + url("worker"), "HTTP_ADDRESS=127.0.0.1:0", calm})
+	worker := run(lines[1], calm)
 	worker.awaitStatus(t, "ready", 200)
-	runAPI(t, url("api"), "now", "2026-0002")
-	runAPI(t, url("api"), "later", "2026-0003")
-	runAPI(t, url("api"), "paid", "2026-0003")
+	out = run(lines[2]).wait(t)
+	require.Equal(t, 0, out.code, out.stderr)
+	api := server.URL("invoices_api", "API-PASSWORD", "invoices")
+	runAPI(t, api, "later", "2026-0003")
+	runAPI(t, api, "paid", "2026-0003")
 	invoices := place{admin: server.AdminURL("invoices")}
 	require.Eventually(t, func() bool {
 		return invoices.text(t, `select coalesce(max(invoice), '') from invoices.reminder`) == "2026-0002"

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -118,39 +119,46 @@ func process(t *testing.T, pid int, name string) string {
 }
 
 // tool runs the command line beside the project's database.
-func (p *project) tool(t *testing.T, environ, input string, args ...string) string {
+func (p *project) tool(t *testing.T, environ string, args ...string) string {
 	t.Helper()
 	line := []string{
-		"run", "--rm", "--interactive", "--read-only", "--network", "none", "--volume", p.name + "_socket:/var/run/postgresql",
+		"run", "--rm", "--read-only", "--network", "none", "--volume", p.name + "_socket:/var/run/postgresql",
 	}
 	for variable := range strings.FieldsSeq(environ) {
 		line = append(line, "--env", variable)
 	}
 	line = append(line, reference(t, "kesita"))
-	out, err := docker.Feed(t.Context(), strings.NewReader(input), append(line, args...)...)
+	out, err := docker.Docker(t.Context(), append(line, args...)...)
 	require.NoError(t, err)
 	return out
 }
 
-const story = "The harbour closes when the wind is above nine. Ships wait outside the harbour until the wind falls. " +
-	"The wind is measured on the tower every minute. Coffee is served at ten."
+// followThePage types what test/scenario/README.md says to type once the project is up, with this project's port.
+func (p *project) followThePage(t *testing.T) string {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join(root, "test/scenario/README.md"))
+	require.NoError(t, err)
+	lines := regexp.MustCompile(`(?s)docker compose up --detach\n(.*?)docker compose exec`).FindSubmatch(page)
+	require.NotNil(t, lines)
+	shell := exec.CommandContext(t.Context(), "sh", "-euc", strings.ReplaceAll(string(lines[1]), "15432", "$POSTGRES_PORT"))
+	shell.Dir, shell.Env = root, p.environ
+	said, err := shell.CombinedOutput()
+	require.NoError(t, err, "%s", said)
+	return string(said)
+}
 
 // compose.yaml runs one worker of each service that does its job; what an image promises holds for a process in it.
 func TestComposeRunsOneWorkerOfEachService(t *testing.T) {
 	p := up(t)
-	const api, reader = "PRODUCT_DATABASE_URL=postgres://product_api:s3cretOfSixteen16@/product?host=/var/run/postgresql",
-		"PRODUCT_DATABASE_URL=postgres://product_reader:s3cretOfSixteen16@/product?host=/var/run/postgresql"
+	const reader = "PRODUCT_DATABASE_URL=postgres://product_reader:s3cretOfSixteen16@/product?host=/var/run/postgresql"
 
 	for _, service := range []string{"provider", "product", "corpus", "console"} {
 		t.Run(service+"IsProcess1WithoutRights", func(t *testing.T) { p.holdsNoRights(t, service) })
 	}
 
 	t.Run("ItDoesItsJob", func(t *testing.T) {
-		const owner = "PRODUCT_OPERATOR_DATABASE_URL=postgres://product_owner:s3cretOfSixteen16@/product?host=/var/run/postgresql"
-		p.tool(t, owner, "", "tenant", "create", "harbour")
-		key := p.tool(t, owner, "", "tenant", "grant", "harbour", "ada")
-		require.Contains(t, p.tool(t, api+" TENANT_KEY="+key, story, "task", "submit", "--tenant", "harbour", "--wait", "-"), "done")
-		said := p.tool(t, "CORPUS_DATABASE_URL=postgres://corpus_api:s3cretOfSixteen16@/corpus?host=/var/run/postgresql", "", "corpus", "add", "--wait", "/documents")
+		require.Contains(t, p.followThePage(t), "done")
+		said := p.tool(t, "CORPUS_DATABASE_URL=postgres://corpus_api:s3cretOfSixteen16@/corpus?host=/var/run/postgresql", "corpus", "add", "--wait", "/documents")
 		require.Regexp(t, `[1-9]\d* indexed`, said)
 	})
 
@@ -160,7 +168,7 @@ func TestComposeRunsOneWorkerOfEachService(t *testing.T) {
 	})
 
 	t.Run("TheLeaseNamesTheBuild", func(t *testing.T) {
-		require.Contains(t, p.tool(t, reader, "", "executors", "--output", "json"), `"build_version": "`+version+`"`)
+		require.Contains(t, p.tool(t, reader, "executors", "--output", "json"), `"build_version": "`+version+`"`)
 		require.Contains(t, ask(t, "logs", p.container(t, "product")), `"version":"`+version+`","revision":"`+revision+`"`)
 	})
 
@@ -189,7 +197,7 @@ func TestComposeRunsOneWorkerOfEachService(t *testing.T) {
 		ask(t, "stop", "--time", "60", id)
 		require.Less(t, time.Since(began), timing.Production().Shutdown)
 		require.Zero(t, inspect(t, id).State.ExitCode)
-		require.Regexp(t, `(?s)"state": "released"`, p.tool(t, reader, "", "executors", "--output", "json"))
+		require.Regexp(t, `(?s)"state": "released"`, p.tool(t, reader, "executors", "--output", "json"))
 	})
 }
 

@@ -108,19 +108,24 @@ func prepare(t *testing.T) *pipeline {
 	require.NoError(t, err)
 	require.NoError(t, os.Symlink(self, filepath.Join(p.kept, "bin/kesita")))
 	for _, name := range []string{"vars.STAGING_REGISTRY", "vars.PRODUCTION_REGISTRY"} {
-		server := httptest.NewServer(registry.New(registry.Logger(log.New(io.Discard, "", 0))))
-		t.Cleanup(server.Close)
-		p.values[name] = server.Listener.Addr().String()
+		p.values[name] = emptyRegistry(t)
 	}
-	p.values["vars.KESITA_TRUSTED_KEYS"] = p.do(t, block(t, "openssl"))
+	p.values["vars.KESITA_TRUSTED_KEYS"] = p.do(t, block(t, "release.md", "openssl"))
 	p.values["secrets.KESITA_SIGNING_KEY"] = read(t, p.root, "key.pem")
 	p.do(t, "git init --initial-branch=main; git config user.name ada; git config user.email ada@example.com; git add --all; git commit --message first")
 	return p
 }
 
-// block is the block of docs/release.md that starts with a text.
-func block(t *testing.T, start string) string {
-	found := regexp.MustCompile("(?s)```sh\n(" + start + ".*?)```").FindStringSubmatch(read(t, source, "docs/release.md"))
+// emptyRegistry serves until the test ends, and returns its address.
+func emptyRegistry(t *testing.T) string {
+	server := httptest.NewServer(registry.New(registry.Logger(log.New(io.Discard, "", 0))))
+	t.Cleanup(server.Close)
+	return server.Listener.Addr().String()
+}
+
+// block is the block of a page in docs that starts with a text.
+func block(t *testing.T, page, start string) string {
+	found := regexp.MustCompile("(?s)```sh\n(" + start + ".*?)```").FindStringSubmatch(read(t, source, "docs", page))
 	require.NotNil(t, found, start)
 	return found[1]
 }

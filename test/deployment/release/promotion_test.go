@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -22,6 +23,11 @@ func TestAReleaseGoesFromAMergeToProductionAndBack(t *testing.T) {
 	p.deploy(t, first)
 
 	t.Run("ACommitOfDigestsMakesNoOtherImages", func(t *testing.T) { require.Equal(t, first, p.build(t)) })
+	t.Run("ThePageOnDeployingPushesTheSameImages", func(t *testing.T) { p.pushByHand(t, first) })
+	t.Run("ThePageReadsTheEvidence", func(t *testing.T) {
+		command := regexp.MustCompile("`(jq [^`]+)`").FindStringSubmatch(read(t, source, "docs/release.md"))[1]
+		require.Contains(t, p.do(t, "cd "+production+"; "+command), first["product"])
+	})
 
 	p.do(t, "git switch --create feature; echo more >README.md; git add README.md; git commit --message second; git switch main")
 	_, said := p.run(t, "review/changes", "feature")
@@ -49,7 +55,7 @@ func TestAReleaseGoesFromAMergeToProductionAndBack(t *testing.T) {
 
 	p.do(t, "git merge release")
 	p.deploy(t, second)
-	p.do(t, "COMMIT=HEAD\n"+block(t, "git revert"))
+	p.do(t, "COMMIT=HEAD\n"+block(t, "release.md", "git revert"))
 	t.Run("AnApprovalOfAnOlderCommitAppliesNothing", func(t *testing.T) {
 		_, said, err := p.try(t, "production/apply", "main~1")
 		require.Error(t, err)
@@ -63,6 +69,21 @@ func (p *pipeline) build(t *testing.T) release.Digests {
 	built, err := release.Read(filepath.Join(p.kept, "release"))
 	require.NoError(t, err)
 	return built
+}
+
+// pushByHand follows step 3 of docs/deploy.md, with a registry that is empty. The repository's kesita is a small one, so ours stands in.
+func (p *pipeline) pushByHand(t *testing.T, wanted release.Digests) {
+	folder, address := t.TempDir(), emptyRegistry(t)
+	write(t, `{"foundation": {"registry": {"login_server": "`+address+`"}}}`, folder, "workers/foundation.auto.tfvars.json")
+	step := strings.ReplaceAll(block(t, "deploy.md", "registry="), "go run ./cmd/kesita", "kesita")
+	said, err := p.shell(t, folder, "git clone --quiet "+p.root+" kesita\n"+step)
+	require.NoError(t, err, said)
+	pushed, err := release.Read(filepath.Join(folder, "workers"))
+	require.NoError(t, err)
+	require.Equal(t, wanted, pushed)
+	for name, digest := range pushed {
+		p.do(t, "curl --silent --fail --head http://"+address+"/v2/"+name+"/manifests/"+digest)
+	}
 }
 
 // propose builds main and opens its pull request. The report between the two is written here, since only Azure gives one that counts;
