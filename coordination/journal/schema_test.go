@@ -58,8 +58,8 @@ func TestTheNewestFenceStaysInWhateverOrderMigrationsRun(t *testing.T) {
 	older, newer := journal.ThisBuild(), successor(1)
 	for name, order := range map[string][]journal.Build{
 		"AnOldWorkerIsCreatedAgain": {older, newer, older},
-		"ARollback":                  {newer, older, older},
-		"ARollbackAndTheNextDeploy":  {older, newer, older, newer},
+		"ARollback":                 {newer, older, older},
+		"ARollbackAndTheNextDeploy": {older, newer, older, newer},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -208,7 +208,7 @@ func TestEveryTestThatACommandNamesIsThere(t *testing.T) {
 		for _, line := range p.code() {
 			if name := test.FindStringSubmatch(line); name != nil {
 				count++
-				require.True(t, strings.Contains(testsOf(t, folder.FindStringSubmatch(line)[1]), "\nfunc "+name[1]), "%s: %s", p.path, line)
+				require.Contains(t, testsOf(t, folder.FindStringSubmatch(line)[1]), "\nfunc "+name[1], "%s: %s", p.path, line)
 			}
 		}
 	}

@@ -14,7 +14,7 @@ func TestARecoveryKeepsMetadataAndCapsAndRemovesProbes(t *testing.T) {
 	t.Parallel()
 	for name, run := range map[string]func(*testing.T){
 		"DirectAndChildWorkflowsKeepTheirMetadata": metadataIsKept,
-		"TwoWorkersRecoverAMassUnderTheGlobalCap": massRecovery,
+		"TwoWorkersRecoverAMassUnderTheGlobalCap":  massRecovery,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -14,7 +14,7 @@ import (
 // emptyCache is a folder that the account of the server can enter, which those of t.TempDir are not.
 func emptyCache(t *testing.T) string {
 	t.Helper()
-	cache, err := os.MkdirTemp("/tmp", "kesita-cache-") //nolint:usetesting // see above
+	cache, err := os.MkdirTemp("/tmp", "kesita-cache-")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(cache) })
 	require.NoError(t, os.Chmod(cache, 0o755))
