@@ -62,7 +62,7 @@ check: export DURATIONS := $(CURDIR)/test-results/durations
 check: setup ## make test and everything else: races, failures, nemesis, mutants, containers, Terraform, style; for forty minutes
 	@mkdir -p $(dir $(FAILURES)); rm -f $(FAILURES) $(DURATIONS)
 	@failed=; for stage in timed-test '-j3 timed-computing timed-containers timed-staging' \
-		'-j2 timed-failures timed-processes timed-nemesis timed-terraform' 'timed-attacks timed-ratios' \
+		'-j2 timed-failures timed-processes timed-nemesis timed-terraform' 'timed-attacks timed-measures' \
 		'-j2 timed-mutants timed-newest timed-analysis PASSED=1'; do $(MAKE) -k $$stage || failed=1; done; \
 	printf '\nbegan       took  stage\n'; sort $(DURATIONS); printf '%12dm%02ds  in all\n' $$((SECONDS / 60)) $$((SECONDS % 60)); \
 	[ -z "$$failed" ] || { echo; cat $(FAILURES) || true; echo 'make check failed: see the lines with *** above.'; exit 1; }
@@ -110,10 +110,12 @@ failures:
 processes:
 	@$(RUN) -vet=off -p 2 -timeout 30m $(PROCESSES)
 
-# The short run of the benchmark.
-.PHONY: ratios
-ratios:
+# What measures time has the machine to itself: the short run of the benchmark, and the pages of the console.
+PAGE_COST := ^TestTheCostOfEachPage
+.PHONY: measures
+measures:
 	@$(RUN) -vet=off -timeout 20m ./test/bench
+	@$(RUN) -vet=off -run '$(PAGE_COST)' -timeout 10m ./cmd/kesita/console
 
 .PHONY: attacks
 attacks:
@@ -134,7 +136,7 @@ newest: ## the library's tests with the newest DBOS and PostgreSQL, and a rollin
 # All tests that no other target has.
 .PHONY: others
 others:
-	@$(RUN) -vet=off -p 2 -timeout 30m $$(go list ./... | grep -vxF "$$(go list $(QUICK) $(CONTAINERS) $(TERRAFORM) $(PROCESSES) $(ANALYSIS) ./test/failure ./test/nemesis ./test/bench ./test/failure/upgrade $(STAGING))")
+	@$(RUN) -vet=off -p 2 -skip '$(PAGE_COST)' -timeout 30m $$(go list ./... | grep -vxF "$$(go list $(QUICK) $(CONTAINERS) $(TERRAFORM) $(PROCESSES) $(ANALYSIS) ./test/failure ./test/nemesis ./test/bench ./test/failure/upgrade $(STAGING))")
 
 .PHONY: containers
 containers:
