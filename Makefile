@@ -24,7 +24,7 @@ CONTAINERS := ./test/deployment/image
 TERRAFORM := ./test/deployment/terraform ./test/deployment/azure/terraform ./test/deployment/release
 # These need both.
 STAGING := ./test/deployment/verify ./test/deployment/infra/...
-# These hold real workers to deadlines, which a machine that computes beside them cannot keep. So does ./test/failure.
+# Like ./test/failure, these hold real workers to deadlines, which a machine that computes beside them cannot keep.
 PROCESSES := ./test/failure/sdk ./test/documents/runbooks ./test/scenario/usage ./test/scenario/containers
 # These check the model of the protocol and the queries of the alerts. They need no database and no deadline.
 ANALYSIS := ./test/nemesis/model ./test/documents/operations
@@ -53,9 +53,9 @@ test: ## unit and database tests, and workers that are killed, frozen and poison
 suite: ## seven tests of workers that are killed, frozen and poisoned, one of them through the production lease
 	@$(RUN) -vet=off -timeout 10m ./test/failure/suite
 
-# First make test; then all that computes, side by side; then what holds workers to deadlines, which leaves processor time to what is nice.
-# With -j2 a stage begins when one of the two before it has ended. Each stage runs, also after one that failed. FAILURES gets the
-# commands that repeat a failure, which the end shows once more.
+# First make test; then all that computes, side by side; then what holds workers to deadlines, beside work of the lowest priority (nice).
+# Within quotes, -j2 begins the next target when one of the two that run has ended. Each target runs, also after one that failed.
+# FAILURES gets the commands that repeat a failure, which the end shows once more.
 .PHONY: check
 check: export FAILURES := $(CURDIR)/test-results/failures
 check: export DURATIONS := $(CURDIR)/test-results/durations
@@ -88,7 +88,7 @@ computing:
 
 # Compiles the tests that follow, so that none of them runs beside a compiler.
 .PHONY: compiled
-compiled:
+compiled: bin/nemesis
 	@echo 'Compiling the tests.'
 	@go list -export -test -deps ./... >/dev/null
 	@go list -race -export -test -deps $(RACE) >/dev/null
@@ -163,14 +163,17 @@ verify: ## the suite of a release, against the stand-in or, with ARM_* set, your
 # what was broken also after commits were joined.
 NEMESIS := $(foreach v,SEED=seed DURATION=duration REPLICAS=replicas VERSIONS=versions TIMING=timing GAP=gap RATE=rate ONLY=only WITHOUT=without STRIKES=strikes EVIDENCE=evidence,$(if $($(firstword $(subst =, ,$(v)))),-$(lastword $(subst =, ,$(v))) '$($(firstword $(subst =, ,$(v))))'))
 
-.PHONY: nemesis
-nemesis: ## break a running platform for two minutes and judge its history (SEED=n DURATION=5m REPLICAS=4, EVIDENCE=test/nemesis/evidence.md)
+.PHONY: bin/nemesis
+bin/nemesis:
 	@mkdir -p bin/_clock; time="$$(go env GOROOT)/src/time/time.go"; \
 	{ sed 's/sec, nsec, mono := runtimeNow()/&; sec += wallOffset/' "$$time"; printf '\n//go:linkname wallOffset\nvar wallOffset int64\n'; } > bin/_clock/time.go; \
 	grep -q 'sec += wallOffset' bin/_clock/time.go; printf '{"Replace": {"%s": "%s"}}' "$$time" "$(CURDIR)/bin/_clock/time.go" > bin/_clock/overlay.json
-	@echo 'Building; the first time takes a minute or two.' >&2
+	@echo 'Building the nemesis; the first time takes a minute or two.' >&2
 	@go build -overlay bin/_clock/overlay.json -o bin/nemesis \
 		-ldflags="-X github.com/kesita/platform/worker/app.revision=$$(git rev-parse --short HEAD:coordination)" ./test/nemesis
+
+.PHONY: nemesis
+nemesis: bin/nemesis ## break a running platform for two minutes and judge its history (SEED=n DURATION=5m REPLICAS=4, EVIDENCE=test/nemesis/evidence.md)
 	@exec bin/nemesis $(NEMESIS)
 
 # Only against tests that pass, or every mutant would look dead. PASSED says that the other stages of make check have shown that.
