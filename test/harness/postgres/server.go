@@ -166,7 +166,7 @@ func (s *Server) startOnFreePort(ctx context.Context, settings map[string]string
 	all := map[string]string{
 		"listen_addresses": "127.0.0.1", "unix_socket_directories": s.dir, "max_connections": "200", "shared_buffers": "32MB",
 		"log_line_prefix": "%m [%p] %q%u@%d ", "log_timezone": "UTC", "timezone": "UTC", "lc_messages": "C",
-		"shared_preload_libraries": "plpgsql", // or each of some thousand sessions loads it for the fence
+		"shared_preload_libraries": "plpgsql", // loaded once, and not by each session that meets the fence
 		// Data survives the death of the server, but not of the machine.
 		"fsync": "off", "full_page_writes": "off",
 	}
