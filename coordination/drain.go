@@ -36,6 +36,7 @@ func Drain(sdk context.Context) error {
 // Drain returns nil as soon as no step is running. It returns an error that matches [ErrNotDrained]
 // when [Config.DrainTime] (15 s) has passed since the first call, when ctx ends, or when the watchdog
 // trips. If the drain is switched off or the worker was never launched, Drain does nothing.
+// It does not wait for the step of a workflow that has been cancelled.
 //
 // A drain cannot be undone, so shut the worker down afterwards. [Runtime.Shutdown] drains by itself,
 // but dbos.Shutdown does not. Drain is safe for concurrent use once the worker is launched.

@@ -152,10 +152,13 @@ func (r *Runtime) standing() map[string]plain.Standing {
 	return standing
 }
 
-// busy counts the runs that a drain has to wait for.
+// busy counts the runs that a drain has to wait for. Once the SDK's context has ended, only steps
+// count: the runs that were resting then return through their own code, and cannot begin another step.
 func (r *Runtime) busy() (n int) {
-	for _, at := range r.standing() {
-		if at != plain.Resting {
+	standing := r.standing()
+	ended := r.sdk.Err() != nil // read second, because the end may have changed the standings
+	for _, at := range standing {
+		if at == plain.Working || at == plain.Moving && !ended {
 			n++
 		}
 	}

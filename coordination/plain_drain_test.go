@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"testing"
 	"time"
 
@@ -287,6 +288,78 @@ func TestPlainDrain_BeginsWhenTheContextOfNewContextEnds(t *testing.T) {
 	require.NoError(t, dbos.Shutdown(a.sdk, time.Minute))
 	require.Equal(t, "ENQUEUED", o.Status(t, "one"))
 	require.Equal(t, "1", o.Steps(t, "one"))
+}
+
+// The first caller that finds the worker empty ends the SDK's context. That releases the held run, which
+// the other callers must not mistake for a running step.
+func TestPlainDrain_EveryCallerLearnsThatItSucceeded(t *testing.T) {
+	t.Parallel()
+	d := fixture.Copy(t)
+	signalled, signal := context.WithCancel(t.Context())
+	defer signal()
+	a, o, c, y := &plainApp{log: &log{}}, harness.Watch(t, d), sdkConfig(d), newDiary("one/1")
+	c.Logger = event.JSON(a.log, slog.LevelInfo)
+	a.sdk = attempt(t, func() (dbos.Context, error) {
+		return coordination.NewContext(signalled, c, coordination.WithDrainTime(longDrain))
+	})
+	defer func() { _ = dbos.Shutdown(a.sdk, time.Minute) }()
+	checked := make(chan struct{})
+	defer close(checked)
+	fn := func(ctx dbos.Context, id string) (string, error) {
+		defer func() { <-checked }() // stands for a slow clean-up
+		return y.plainSteps(ctx, "old", id+"/1", id+"/2")
+	}
+	a.launch(t, fn).start(t, fn, "one")
+	y.await(t, "one/1")
+	signal()
+	results := make([]<-chan error, 32)
+	for i := range results {
+		results[i] = inBackground(t, o, dbos.GetExecutorID(a.sdk), a.drain)
+	}
+	y.open("one/1")
+	for _, drained := range results {
+		require.NoError(t, <-drained)
+	}
+}
+
+func TestPlainDrain_ThatAShutdownInterruptsReportsOnlyRunningSteps(t *testing.T) {
+	t.Parallel()
+	d := fixture.Copy(t)
+	o, y, checked := harness.Watch(t, d), newDiary("held/1"), make(chan struct{})
+	a, fn := drainable(t, d, "only", func(*plainApp, string) dbos.Workflow[string, string] {
+		return func(ctx dbos.Context, id string) (string, error) {
+			defer func() { <-checked }() // stands for a slow clean-up
+			if id == "held" {
+				return y.plainSteps(ctx, "only", "held/1", "held/2")
+			}
+			// This step ignores its cancellation.
+			return dbos.RunAsStep(ctx, func(ctx context.Context) (string, error) {
+				defer func() { <-checked }()
+				return y.step("only", "stubborn")(ctx)
+			})
+		}
+	})
+	release := sync.OnceFunc(func() { close(checked) })
+	defer release()
+	a.start(t, fn, "held")
+	a.start(t, fn, "stubborn")
+	y.await(t, "held/1", "stubborn")
+	results := make([]<-chan error, 32)
+	for i := range results {
+		results[i] = inBackground(t, o, a.id(), a.drain)
+	}
+	y.open("held/1")
+	o.AwaitStatus(t, "ENQUEUED", "held")
+	stopped := make(chan error, 1)
+	go func() { stopped <- dbos.Shutdown(a.sdk, time.Minute) }()
+	for _, drained := range results {
+		// A caller that came only after the shutdown had nothing to wait for.
+		if err := <-drained; err != nil || drained == results[0] {
+			require.EqualError(t, err, "steps are still running in 1 workflows")
+		}
+	}
+	release()
+	require.NoError(t, <-stopped)
 }
 
 func TestPlainShutdown_WithoutADrainLeavesNothingClaimed(t *testing.T) {
