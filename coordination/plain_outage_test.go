@@ -162,17 +162,31 @@ func TestPlain_AnErrorThatOurOwnConnectionConfirmsIsAnOutage(t *testing.T) {
 	}
 }
 
-// closable ends a TLS stream in the orderly way when it is told to, as a proxy does. The socket beneath it reports no error.
+// closable ends a TLS stream in the orderly way when ended is closed, as a proxy does. The socket beneath it reports no error.
 type closable struct {
 	*tls.Conn
-	closeNext *atomic.Bool
+	ended <-chan struct{}
 }
 
+// Read also ends a read that is already waiting. pgx leaves one waiting in the background after a write that took long.
 func (c closable) Read(p []byte) (int, error) {
-	if c.closeNext.CompareAndSwap(true, false) {
-		return 0, io.EOF
+	var n int
+	var err error
+	buffer, done := make([]byte, len(p)), make(chan struct{})
+	go func() {
+		defer close(done)
+		n, err = c.Conn.Read(buffer)
+	}()
+	select {
+	case <-c.ended:
+	case <-done:
 	}
-	return c.Conn.Read(p)
+	select {
+	case <-c.ended:
+		return 0, io.EOF
+	default:
+		return copy(p, buffer[:n]), err
+	}
 }
 
 func TestPlain_ADeadConnectionIsRecognisedAboveTLSHoweverItIsUsed(t *testing.T) {
@@ -180,19 +194,25 @@ func TestPlain_ADeadConnectionIsRecognisedAboveTLSHoweverItIsUsed(t *testing.T) 
 	config := sdkConfig(fixture.Copy(t))
 	config.DatabaseURL = postgres.OverTLS(config.DatabaseURL)
 	a := openPlain(t, config)
-	var closeNext atomic.Bool
+	var ended atomic.Pointer[chan struct{}]
+	ended.Store(new(make(chan struct{})))
 	pool := a.configuredPool(t, func(c *pgxpool.Config) {
 		c.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return false }
 		c.ConnConfig.AfterNetConnect = func(_ context.Context, _ *pgconn.Config, conn net.Conn) (net.Conn, error) {
 			if encrypted, is := conn.(*tls.Conn); is {
-				return closable{encrypted, &closeNext}, nil
+				return closable{encrypted, *ended.Load()}, nil
 			}
 			return conn, errors.New("no TLS")
 		}
 	})
-	// cut ends the connection at its next read, once in each workflow.
 	var current atomic.Pointer[string]
-	cut := func() { closeNext.Store(a.runs(*current.Load()) == 1) }
+	firstRun := func() bool { return a.runs(*current.Load()) == 1 }
+	// cut ends the connections that are open, once in each workflow.
+	cut := func() {
+		if firstRun() {
+			close(*ended.Swap(new(make(chan struct{}))))
+		}
+	}
 	on := func(use func(ctx context.Context, conn *pgx.Conn) error) func(context.Context) error {
 		return func(ctx context.Context) error {
 			return pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error { cut(); return use(ctx, conn.Conn()) })
@@ -217,7 +237,7 @@ func TestPlain_ADeadConnectionIsRecognisedAboveTLSHoweverItIsUsed(t *testing.T) 
 			return pgx.BeginFunc(ctx, c, func(pgx.Tx) error { return nil })
 		}),
 		"WaitForNotification": on(func(ctx context.Context, c *pgx.Conn) error {
-			if !closeNext.Load() {
+			if !firstRun() {
 				return nil
 			}
 			return second(c.WaitForNotification(ctx))
@@ -226,7 +246,11 @@ func TestPlain_ADeadConnectionIsRecognisedAboveTLSHoweverItIsUsed(t *testing.T) 
 			return pgx.BeginFunc(ctx, pool, func(pgx.Tx) error { cut(); return nil })
 		},
 		"Rows": func(ctx context.Context) error {
-			rows, _ := pool.Query(ctx, `select generate_series(1, 20000)`)
+			count := 1
+			if firstRun() {
+				count = 10_000_000 // more than pgx can have read ahead before the cut
+			}
+			rows, _ := pool.Query(ctx, `select generate_series(1, $1::int)`, count)
 			cut()
 			return second(pgx.CollectRows(rows, pgx.RowTo[int]))
 		},
