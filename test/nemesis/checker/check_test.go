@@ -377,6 +377,33 @@ func TestWhatIsAllowedIsNoViolation(t *testing.T) {
 	}
 }
 
+// One scan can refund the attempt that a false takeover cost a held workflow, and then return it to its queue.
+func TestEachChangeInACommitIsJudgedByItsOwnMove(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		refunded, returned int // the attempts after each of the two changes
+		broken             []string
+	}{
+		"OneRefund":            {1, 1, nil},
+		"TheRefundIsLeftOut":   {2, 2, []string{RuleAttempts}},
+		"TheRefundIsMadeTwice": {1, 0, []string{RuleAttempts}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := good()
+			s.write(4.1, "start h", "A", "workflow_status", "h", nil, workflow(pending, "A", 2))
+			s.write(11.5, "recover A", "B", "takeover", "h", nil, &Row{Action: "held", Cause: "expired", Executor: "A", Attempts: 2})
+			s.write(11.5, "recover A", "B", "workflow_status", "h", workflow(pending, "A", 2), workflow(pending, "A", 2))
+			s.write(18.1, "scan", "B", "takeover", "h", nil, &Row{Action: "acquitted", Cause: "stray", Executor: "A", Refunds: 1})
+			s.write(18.1, "scan", "B", "workflow_status", "h", workflow(pending, "A", 2), workflow(pending, "A", c.refunded))
+			s.write(18.1, "scan", "B", "takeover", "h", nil, &Row{Action: "reenqueued", Cause: "suspect", Executor: "A"})
+			s.write(18.1, "scan", "B", "workflow_status", "h", workflow(pending, "A", c.refunded), workflow(enqueued, "A", c.returned))
+			s.write(18.2, "cancel h", "", "workflow_status", "h", workflow(enqueued, "A", c.returned), workflow("CANCELLED", "A", c.returned))
+			require.Equal(t, c.broken, violated(s))
+		})
+	}
+}
+
 func TestAHistoryIsReadAsItWasWritten(t *testing.T) {
 	t.Parallel()
 	var text strings.Builder

@@ -50,10 +50,14 @@ func (h *history) checkRows() {
 	}
 }
 
-// commit takes the writes of one transaction.
+// commit takes the writes of one transaction. It can move a workflow more than once, so each change of a row is judged by the last move
+// before it, or by the first move of the transaction if none comes before it.
 func (r *replay) commit(writes []Event) {
 	moves := r.note(writes)
 	for _, w := range writes {
+		if isMove(w) {
+			moves[w.Key] = *w.New
+		}
 		if w.Table != "workflow_status" {
 			continue
 		}
@@ -73,7 +77,9 @@ func (r *replay) commit(writes []Event) {
 	}
 }
 
-// note takes what a transaction wrote beside the workflows' rows, and returns its moves.
+func isMove(w Event) bool { return w.Table == "takeover" && w.Old == nil && w.New != nil }
+
+// note takes what a transaction wrote beside the workflows' rows, and returns its first move of each workflow.
 func (r *replay) note(writes []Event) (moves map[string]Row) {
 	moves = map[string]Row{}
 	for _, w := range writes {
@@ -85,9 +91,11 @@ func (r *replay) note(writes []Event) (moves map[string]Row) {
 			r.repeated(w)
 		case w.Table == "set_aside":
 			r.group[w.Key] = w.New.Group
-		case w.Table == "takeover" && w.Old == nil:
+		case isMove(w):
 			r.report.Takeovers++
-			moves[w.Key] = *w.New
+			if _, earlier := moves[w.Key]; !earlier {
+				moves[w.Key] = *w.New
+			}
 		case w.Table == "effect":
 			r.effect[w.Key] = true
 		}
