@@ -48,6 +48,15 @@ const (
 	setAsideCount = `select count(*) from workflow_coordination.set_aside where kind in ('held', 'quarantined')`
 )
 
+// awaitCheckpoints waits until each of the workflows has n checkpoints. Recv and GetEvent record their deadline in a step after their
+// wait has begun. On a slow machine the wait is reported before that step, and the report is withdrawn while the step is open.
+func awaitCheckpoints(t *testing.T, o *harness.Observer, n int, workflows ...string) {
+	t.Helper()
+	for _, id := range workflows {
+		o.Await(t, strconv.Itoa(n), `select count(*) from dbos.operation_outputs where workflow_uuid = $1`, id)
+	}
+}
+
 func TestPlain_WaitingWorkflowsLoseNothingWithTheirWorkers(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
@@ -82,6 +91,8 @@ func TestPlain_WaitingWorkflowsLoseNothingWithTheirWorkers(t *testing.T) {
 	for _, id := range []string{"sleep", "event", "parent", "handle", "parallel"} {
 		a.start(t, order, id)
 	}
+	awaitCheckpoints(t, o, 1, "event", "message")
+	awaitCheckpoints(t, o, 2, "parallel")
 	for range journal.MaxAttempts + 1 {
 		o.Await(t, "event handle message parallel parent sleep", waitingOnes)
 		a.crash(t, d)
@@ -127,6 +138,7 @@ func TestPlain_AWorkflowThatIsNotOnlyWaitingLosesItsAttempt(t *testing.T) {
 	for _, id := range []string{"beside a step", "hangs in its replay", "gives up its sleep", "woken"} {
 		a.start(t, order, id)
 	}
+	awaitCheckpoints(t, o, 1, "hangs in its replay", "woken")
 	o.Await(t, "gives up its sleep hangs in its replay woken", waitingOnes)
 	close(giveUp)
 	require.NoError(t, dbos.Send(a.sdk, "woken", "yes", "approval"))
@@ -167,6 +179,7 @@ func TestPlain_AWorkflowWhoseHandleHasTimedOutLosesItsAttempt(t *testing.T) {
 		a.start(t, order, id)
 	}
 	harness.Await(t, "the timeout", func() bool { return a.runs("timed out") == 1 })
+	awaitCheckpoints(t, o, 1, "approval")
 	o.Await(t, "approval patient", waitingOnes)
 	a.crash(t, d)
 	require.Equal(t, "impatient", o.Text(t, `select string_agg(workflow_uuid, ' ') from dbos.workflow_status where name = 'order' and recovery_attempts > 0`))
@@ -345,6 +358,7 @@ func TestAWorkflowOfOurAPIThatWaitsInTheSDKLosesNoAttempt(t *testing.T) {
 	})
 	harness.Submit(t, d, orders, "shop.order", "one")
 	require.NoError(t, r.Launch(t.Context()))
+	awaitCheckpoints(t, o, 1, "one")
 	o.Await(t, "one", waitingOnes)
 	lose(t, d, r.ExecutorID().String())
 	require.Equal(t, "0", o.Text(t, attemptsOf, "one"))
