@@ -18,7 +18,9 @@ import (
 
 // For any mix of rows, what recovery did is exactly what expected says, column by column, and an ended
 // executor is listed exactly when one of its rows can be moved.
-func everyOtherColumnIsPreserved(t *testing.T, c *crowd) {
+func everyOtherColumnIsPreserved(t *testing.T, _ *crowd) {
+	// Some rows have a version without workers. In a shared database, any other test's scan would delay them once they are held.
+	c := newCrowd(t, fixture.Copy(t))
 	scanner, peer := c.scanner(t), c.executor(t, "live")
 	rapid.Check(t, func(rt *rapid.T) {
 		cause := rapid.SampledFrom([]string{"expired", "revoked", "released"}).Draw(rt, "cause")
