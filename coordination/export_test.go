@@ -30,3 +30,6 @@ func (r *Runtime) ResetPools() {
 
 // RemembersRunOf reports whether the fence still has a run of the workflow.
 func (r *Runtime) RemembersRunOf(workflowID string) bool { return r.fence.Latest(workflowID) != nil }
+
+// SDKIsShuttingDown reports whether a stop has got as far as the SDK, which then waits for the steps.
+func (r *Runtime) SDKIsShuttingDown() bool { return r.sdk.Err() != nil }

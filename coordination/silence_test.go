@@ -136,7 +136,10 @@ func TestSilence_NobodyIsTakenOver(t *testing.T) {
 	for name, disturb := range map[string]func(*testing.T, scene){
 		"WhenAFirewallForgetsItsConnections": func(_ *testing.T, s scene) { s.network.Forget() },
 		"WhileItDrains":                      func(t *testing.T, s scene) { go func() { _ = s.r.Drain(t.Context()) }() },
-		"WhileItsStopWaitsForAStep":          func(_ *testing.T, s scene) { go func() { _ = s.r.stop(context.Background()) }() },
+		"WhileItsStopWaitsForAStep": func(t *testing.T, s scene) {
+			go func() { _ = s.r.stop(context.Background()) }()
+			harness.Await(t, "the stop waits for the step", s.r.SDKIsShuttingDown)
+		},
 		"AfterAStallOfTheDatabase": func(t *testing.T, s scene) {
 			s.d.Exec(t, s.d.AdminURL, `do $$ begin lock table workflow_coordination.executor; perform pg_sleep(7); end $$`)
 		},
