@@ -109,7 +109,8 @@ budget() { plan 'product.*disruption' ".change.after |= ($1)"; }
 remove() { plan "$1" '.change = {actions: ["delete"], before: .change.after, after: null}'; }
 add() { edit plan.json ".resource_changes += [{mode: \"managed\", address: \"other\"} + $1]"; }
 rule() {
-  manifest="$(terraform console <<<'jsonencode(yamldecode(file("modules/kubernetes_alerts/prometheusrule.yaml")))' | jq "fromjson | $1")"
+  manifest="$(terraform console <<<'jsonencode(yamldecode(file("modules/kubernetes_alerts/prometheusrule.yaml")))' |
+    grep -v 'state lock\.' | jq "fromjson | $1")"
   add "{type: \"kubernetes_manifest\", change: {after: {manifest: $manifest}}}"
 }
 manifest() { add "{type: \"kubernetes_manifest\", change: {after: {manifest: {kind: \"$1\", metadata: {namespace: \"kesita\"}, spec: $2}}}}"; }

@@ -1,10 +1,8 @@
 package alerts_test
 
 import (
-	"encoding/json"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -135,15 +133,8 @@ func rendered(t *testing.T, variables ...string) string {
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600))
 	}
-	command := exec.CommandContext(t.Context(), "terraform", append([]string{"console", "-no-color"}, variables...)...)
-	command.Dir, command.Stdin = folder, strings.NewReader("jsonencode(local.spec)\n")
-	command.Env = append(os.Environ(), "TF_CLI_CONFIG_FILE="+os.DevNull, "CHECKPOINT_DISABLE=1")
-	out, err := command.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	var rules string
-	require.NoError(t, json.Unmarshal(out, &rules), "%s", out)
 	file := filepath.Join(folder, "rendered.yml")
-	require.NoError(t, os.WriteFile(file, []byte(rules), 0o600))
+	require.NoError(t, os.WriteFile(file, operations.Evaluate(t, folder, "local.spec", variables...), 0o600))
 	return file
 }
 

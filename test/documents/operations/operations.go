@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -108,17 +107,8 @@ func render(t testing.TB, root string, services map[string]Service) map[string]s
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(folder, "test.auto.tfvars.json"), values, 0o600))
 
-	command := exec.CommandContext(t.Context(), "terraform", "console")
-	command.Dir, command.Stdin = folder, strings.NewReader("jsonencode(local.queries)\n")
-	command.Env = append(os.Environ(), "TF_CLI_CONFIG_FILE="+os.DevNull, "CHECKPOINT_DISABLE=1")
-	var said bytes.Buffer
-	command.Stderr = &said
-	out, err := command.Output()
-	require.NoError(t, err, "%s%s", out, &said)
-	var encoded string
-	require.NoError(t, json.Unmarshal(out, &encoded), "%s%s", out, &said)
 	queries := map[string]string{}
-	require.NoError(t, json.Unmarshal([]byte(encoded), &queries))
+	require.NoError(t, json.Unmarshal(Evaluate(t, folder, "local.queries"), &queries))
 	return queries
 }
 
