@@ -109,6 +109,7 @@ budget() { plan 'product.*disruption' ".change.after |= ($1)"; }
 remove() { plan "$1" '.change = {actions: ["delete"], before: .change.after, after: null}'; }
 add() { edit plan.json ".resource_changes += [{mode: \"managed\", address: \"other\"} + $1]"; }
 rule() {
+  # Terraform prints a notice beside the value when it is slow to lock the state.
   manifest="$(terraform console <<<'jsonencode(yamldecode(file("modules/kubernetes_alerts/prometheusrule.yaml")))' |
     grep -v 'state lock\.' | jq "fromjson | $1")"
   add "{type: \"kubernetes_manifest\", change: {after: {manifest: $manifest}}}"

@@ -50,8 +50,8 @@ func (h *history) checkRows() {
 	}
 }
 
-// commit takes the writes of one transaction. It can move a workflow more than once, so each change of a row is judged by the last move
-// before it, or by the first move of the transaction if none comes before it.
+// commit takes the writes of one transaction. A transaction can move a workflow more than once, so each change of a row is judged by the
+// last move before that change. If there is none, the workflow's first move in the transaction applies.
 func (r *replay) commit(writes []Event) {
 	moves := r.note(writes)
 	for _, w := range writes {
