@@ -7,9 +7,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"syscall"
 )
 
@@ -63,10 +65,12 @@ func test(ctx context.Context, o options) (err error) {
 	if err := r.prepare(ctx); err != nil {
 		return err
 	}
-	if err := r.runSuite(ctx); err != nil {
+	var output strings.Builder
+	if err := r.runSuite(ctx, io.MultiWriter(&output, os.Stdout)); err != nil {
 		if r.own != nil {
 			err = errors.Join(err, r.own.SaveLogs(filepath.Join(results, "cluster")))
 		}
+		fmt.Fprint(os.Stderr, strings.Join(reasons(output.String()), ""))
 		return fmt.Errorf("the suite failed (%w); logs are in %s", err, results)
 	}
 	say("passed; the report is %s", report)

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -191,7 +192,7 @@ func (r *run) ask(ctx context.Context, args ...string) error {
 	return nil
 }
 
-func (r *run) runSuite(ctx context.Context) error {
+func (r *run) runSuite(ctx context.Context, output io.Writer) error {
 	root, err := os.Getwd()
 	if err != nil {
 		return err
@@ -203,7 +204,7 @@ func (r *run) runSuite(ctx context.Context) error {
 		return err
 	}
 	command.Args = append(command.Args, r.asked.Args()...)
-	command.Dir, command.Stdout, command.Stderr = suite, os.Stdout, os.Stderr
+	command.Dir, command.Stdout, command.Stderr = suite, output, os.Stderr
 	if r.deployed {
 		// Terraform must release the lock of a state that outlives the run, so it gets the signal that lets it stop in order.
 		command.Cancel = func() error { return syscall.Kill(-command.Process.Pid, syscall.SIGINT) }
