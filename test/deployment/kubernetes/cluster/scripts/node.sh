@@ -16,8 +16,9 @@ if [ "$$" != 1 ]; then
 		echo "$cgroup" >>cgroups
 		mkdir "$cgroup"
 		[ ! -e "$cgroup/cpuset.cpus" ] || for file in cpuset.cpus cpuset.mems; do cat "$parent/$file" >"$cgroup/$file"; done
-		# By default a whole node would get as much processor time as one compiler beside it, and its workers would miss deadlines.
-		[ ! -e "$cgroup/cpu.shares" ] || echo 4096 >"$cgroup/cpu.shares"
+		# Each busy thread beside a node has a weight of 1024, and six deployments run Terraform at once. A node must outweigh them all.
+		# Otherwise its databases, which request the least, get no time for a TLS handshake, and workers end themselves as in an outage.
+		[ ! -e "$cgroup/cpu.shares" ] || echo 32768 >"$cgroup/cpu.shares"
 		echo $$ >"$cgroup/cgroup.procs"
 	done <<<"$(hierarchies)"
 	exec nsenter --net="/run/netns/node$n" unshare --mount --uts --ipc --cgroup --pid --fork --kill-child --mount-proc bash "$0" "$n"

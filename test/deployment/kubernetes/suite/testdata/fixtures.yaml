@@ -33,6 +33,7 @@ spec:
   containers:
     - name: database
       {{template "container" .}}
+      resources: {requests: {cpu: 40m}}
       args: [database]
       env: [{name: FIXTURE_TOKEN, value: {{json .Token}}}]
       startupProbe: {tcpSocket: {port: 5432}, periodSeconds: 1, failureThreshold: 300}
@@ -50,6 +51,7 @@ spec:
   containers:
     - name: provider
       {{template "container" .}}
+      resources: {requests: {cpu: 10m}}
       # The delay is a real provider's, and lets the shared scenarios find a task that is running.
       command: [/bin/provider, --address, ":8080", --journal, /tmp/journal.jsonl, --documents, /documents, --delay, 1s, --concurrent, "100"]
       startupProbe: {tcpSocket: {port: 8080}, periodSeconds: 1, failureThreshold: 300}
@@ -64,6 +66,7 @@ spec:
   containers:
     - name: recorder
       {{template "container" .}}
+      resources: {requests: {cpu: 10m}}
       args: [recorder]
       env: [{name: FIXTURE_TOKEN, value: {{json .Token}}}]
       startupProbe: {tcpSocket: {port: 8080}, periodSeconds: 1, failureThreshold: 300}

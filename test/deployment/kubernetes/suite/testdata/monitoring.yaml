@@ -25,6 +25,7 @@ spec:
   containers:
     - name: prometheus
       {{template "container" .}}
+      resources: {requests: {cpu: 20m}}
       command: [/bin/prometheus, --config.file=/config/prometheus.yml, --storage.tsdb.path=/tmp/prometheus, "--web.listen-address=:8080"]
       startupProbe: {httpGet: {port: 8080, path: /-/ready}, periodSeconds: 1, timeoutSeconds: 10, failureThreshold: 300}
       volumeMounts:
@@ -34,6 +35,7 @@ spec:
         - {name: console, mountPath: /console}
     - name: alertmanager
       {{template "container" .}}
+      resources: {requests: {cpu: 20m}}
       command: [/bin/alertmanager, --config.file=/config/alertmanager.yml, --storage.path=/tmp/alertmanager, --cluster.listen-address=]
       startupProbe: {httpGet: {port: 9093, path: /-/ready}, periodSeconds: 1, timeoutSeconds: 10, failureThreshold: 300}
       volumeMounts: [{name: tmp, mountPath: /tmp}, {name: config, mountPath: /config}]

@@ -1,4 +1,6 @@
 # What the pods and containers of all fixtures have in common. They meet the restricted Pod Security Standard.
+# Each container names its own CPU request, which is also its share of a busy node. The requests are small because a node of two cores must
+# hold the fixtures of six deployments and most of their workers. The database requests the most, because the workers' deadlines depend on it.
 {{define "pod"}}
   nodeName: {{.Home}}
   terminationGracePeriodSeconds: 1
@@ -9,7 +11,6 @@
 {{define "container"}}
       image: {{.Image}}
       imagePullPolicy: IfNotPresent
-      resources: {requests: {cpu: 20m}}
       securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
 {{end}}
 # The passwords of an installation's logins, and its console's token.
