@@ -17,7 +17,7 @@ if [ "$$" != 1 ]; then
 		mkdir "$cgroup"
 		[ ! -e "$cgroup/cpuset.cpus" ] || for file in cpuset.cpus cpuset.mems; do cat "$parent/$file" >"$cgroup/$file"; done
 		# Each busy thread beside a node has a weight of 1024, and six deployments run Terraform at once. A node must outweigh them all.
-		# Otherwise its databases, which request the least, get no time for a TLS handshake, and workers end themselves as in an outage.
+		# Otherwise its databases get no time for a TLS handshake, and workers end themselves as in an outage.
 		[ ! -e "$cgroup/cpu.shares" ] || echo 32768 >"$cgroup/cpu.shares"
 		echo $$ >"$cgroup/cgroup.procs"
 	done <<<"$(hierarchies)"
