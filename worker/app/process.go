@@ -37,6 +37,8 @@ type process struct {
 	// executor is the log of the latest attempt to start. Exporters use it, because they outlive
 	// the attempts.
 	executor atomic.Pointer[event.Log]
+	// ending is the exporters' metrics.Source.Ending.
+	ending chan struct{}
 }
 
 // run starts the worker, serves until it ends, and returns the exit status. ctx ends at the first
@@ -84,7 +86,7 @@ func prepare(service Service, environ []string, stdout io.Writer) (*process, err
 	c := service.configure(environ)
 	s := c.common
 	build, logger := ReadBuild(), event.JSON(stdout, s.LogLevel)
-	p := &process{service: service, settings: s, configuration: c, log: event.New(logger)}
+	p := &process{service: service, settings: s, configuration: c, log: event.New(logger), ending: make(chan struct{})}
 	p.health = monitor.NewHealth(p.log, s.Timing.LeaseCheck)
 	p.metrics = metrics.NewWorker(service.Application)
 	p.config = coordination.Config{
@@ -163,7 +165,7 @@ func (p *process) export(ctx context.Context, exporters []metrics.Exporter) erro
 	if len(exporters) == 0 && slices.ContainsFunc(p.config.Environ, func(entry string) bool { return strings.HasPrefix(entry, "OTEL_EXPORTER_OTLP_") }) {
 		failed(errors.New("OTEL_ variables are set, but this program does not hand otlp.Export to app.Main"))
 	}
-	source := metrics.Source{Name: p.service.Application, Version: p.config.BuildVersion, Timing: p.settings.Timing, Failed: failed}
+	source := metrics.Source{Name: p.service.Application, Version: p.config.BuildVersion, Timing: p.settings.Timing, Failed: failed, Ending: p.ending}
 	for _, exporter := range exporters {
 		if err := p.metrics.Export(ctx, exporter, source); err != nil {
 			return fmt.Errorf("%w: %w", coordination.ErrConfiguration, err)
@@ -260,6 +262,9 @@ func (p *process) launch(ctx context.Context, w *Worker) error {
 // serve waits until the running worker has to stop, stops it, and returns the exit status.
 func (p *process) serve(ctx context.Context, w *Worker, serverFailed <-chan error) int {
 	defer p.health.Stopping(ctx)
+	served := make(chan struct{})
+	defer close(served)
+	go p.announceVerdict(w, served)
 	select {
 	case <-w.Runtime.Verdict():
 		return p.abandon(ctx, w)
@@ -271,6 +276,16 @@ func (p *process) serve(ctx context.Context, w *Worker, serverFailed <-chan erro
 		w.Log.Error(ctx, event.Readiness, event.HealthUnserved, event.Fault(err))
 		_ = p.stop(ctx, w)
 		return coordination.ExitInternal
+	}
+}
+
+// announceVerdict tells the exporters when the watchdog trips, until served is closed. They cannot
+// wait for the end of the shutdown: if it hangs, the watchdog ends the process first.
+func (p *process) announceVerdict(w *Worker, served <-chan struct{}) {
+	select {
+	case <-w.Runtime.Verdict():
+		close(p.ending)
+	case <-served:
 	}
 }
 

@@ -54,6 +54,8 @@ func register(_ context.Context, w *app.Worker) error {
 				err = errors.New(order.Note)
 			case order.ID == "refused":
 				_, err = w.Pool.Exec(ctx, `set local kesita.executor_id = ''; insert into shop.orders (id) values ('a')`)
+			case order.ID == "ignores-its-context":
+				select {}
 			case strings.HasPrefix(order.ID, "waits"):
 				_, err = w.Pool.Exec(ctx, `select pg_advisory_xact_lock_shared(1)`)
 			}

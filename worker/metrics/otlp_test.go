@@ -163,18 +163,28 @@ func TestScanTakeoverAndStepAreExportedWithTheWorkflowsIDAndWithoutItsData(t *te
 
 func TestAWorkerExportsTheRefusedWriteThatEndsIt(t *testing.T) {
 	t.Parallel()
-	d := fixture.Copy(t)
-	r, variables := receive(t, "http/protobuf")
-	w := start(t, d, variables...)
-	w.AwaitReady(t)
-	harness.Submit(t, d, "orders", "shop.order", "refused")
-	require.Equal(t, coordination.ExitRestart, w.ExitCode(t))
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	points := r.metrics["kesita_worker_refused_writes_total"].GetSum().GetDataPoints()
-	require.Len(t, points, 1)
-	require.Equal(t, 1, int(points[0].GetAsDouble()))
-	require.NotEmpty(t, r.spans["step"])
+	for name, hangs := range map[string]bool{"it stops by itself": false, "its shutdown hangs until the watchdog ends it": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d := fixture.Copy(t)
+			r, variables := receive(t, "http/protobuf")
+			// No periodic export comes to the rescue.
+			w := start(t, d, append(variables, "OTEL_BSP_SCHEDULE_DELAY=3600000", "OTEL_METRIC_EXPORT_INTERVAL=3600000")...)
+			w.AwaitReady(t)
+			if hangs {
+				harness.Submit(t, d, "orders", "shop.order", "ignores-its-context")
+				await(t, urlOf(t, w), 0, "worker_step_duration_seconds", "ship")
+			}
+			harness.Submit(t, d, "orders", "shop.order", "refused")
+			require.Equal(t, coordination.ExitRestart, w.ExitCode(t))
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			points := r.metrics["kesita_worker_refused_writes_total"].GetSum().GetDataPoints()
+			require.Len(t, points, 1)
+			require.Equal(t, 1, int(points[0].GetAsDouble()))
+			require.NotEmpty(t, r.spans["step"])
+		})
+	}
 }
 
 // The harness searches the log for the token.

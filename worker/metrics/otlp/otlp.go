@@ -134,7 +134,8 @@ func (e *export) sendMetrics(ctx context.Context, protocol string) (err error) {
 		return err
 	}
 	reader := metric.NewPeriodicReader(exporter, metric.WithProducer(bridge.NewMetricProducer(bridge.WithGatherer(e.source.Metrics))))
-	e.shutdowns = append(e.shutdowns, metric.NewMeterProvider(metric.WithReader(reader), metric.WithResource(e.self)).Shutdown)
+	provider := metric.NewMeterProvider(metric.WithReader(reader), metric.WithResource(e.self))
+	e.manage(provider.ForceFlush, provider.Shutdown)
 	return nil
 }
 
@@ -156,7 +157,7 @@ func (e *export) sendTraces(ctx context.Context, protocol string) (err error) {
 	provider := trace.NewTracerProvider(trace.WithBatcher(exporter), trace.WithResource(e.self))
 	otel.SetTracerProvider(provider)
 	e.trace = spans(provider.Tracer(tracing.Scope))
-	e.shutdowns = append(e.shutdowns, func(ctx context.Context) error {
+	e.manage(provider.ForceFlush, func(ctx context.Context) error {
 		if tracing.Global() == provider { // a later Export would take it for the application's
 			otel.SetTracerProvider(noop.NewTracerProvider())
 		}
@@ -165,16 +166,37 @@ func (e *export) sendTraces(ctx context.Context, protocol string) (err error) {
 	return nil
 }
 
+// manage calls a provider's flush when the process is about to be ended, and its shutdown in stop.
+func (e *export) manage(flush, shutdown func(context.Context) error) {
+	running, stopping := context.WithCancel(context.Background())
+	var flushing sync.WaitGroup
+	flushing.Go(func() {
+		select {
+		case <-e.source.Ending:
+			e.withinForcedExit(flush)
+		case <-running.Done():
+		}
+	})
+	e.shutdowns = append(e.shutdowns, func(ctx context.Context) error {
+		stopping()
+		flushing.Wait() // the shutdown would cancel its request
+		return shutdown(ctx)
+	})
+}
+
 func (e *export) stop() {
-	ctx, cancel := context.WithTimeout(context.Background(), e.source.Timing.ForcedExit)
-	defer cancel()
 	var all sync.WaitGroup
 	for _, shutdown := range e.shutdowns {
-		all.Go(func() {
-			if err := shutdown(ctx); err != nil {
-				otel.Handle(err)
-			}
-		})
+		all.Go(func() { e.withinForcedExit(shutdown) })
 	}
 	all.Wait()
+}
+
+// withinForcedExit gives send at most Timing.ForcedExit, and reports its error.
+func (e *export) withinForcedExit(send func(context.Context) error) {
+	ctx, cancel := context.WithTimeout(context.Background(), e.source.Timing.ForcedExit)
+	defer cancel()
+	if err := send(ctx); err != nil {
+		otel.Handle(err)
+	}
 }
