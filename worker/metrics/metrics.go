@@ -34,8 +34,9 @@ type Source struct {
 	Timing        timing.Timing
 	// Failed is told that something was not sent, at most once in Timing.Summary.
 	Failed func(error)
-	// Ending is closed when the watchdog has tripped. The process may then end before stop is called,
-	// so an exporter should send what it has at once. Ending is nil in a process without a watchdog.
+	// Ending is closed when the watchdog of a launched worker has tripped. The process ends at most
+	// Timing.ForcedExit later, possibly before stop is called, so an exporter should send what it has
+	// within that time. Ending is nil in a process without a watchdog.
 	Ending <-chan struct{}
 }
 

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -182,7 +183,9 @@ func TestAWorkerExportsTheRefusedWriteThatEndsIt(t *testing.T) {
 			points := r.metrics["kesita_worker_refused_writes_total"].GetSum().GetDataPoints()
 			require.Len(t, points, 1)
 			require.Equal(t, 1, int(points[0].GetAsDouble()))
-			require.NotEmpty(t, r.spans["step"])
+			require.True(t, slices.ContainsFunc(r.spans["step"], func(s *tracedata.Span) bool {
+				return attribute(s.GetAttributes(), "kesita.workflow_id") == "refused" && attribute(s.GetAttributes(), "kesita.step") == "ship"
+			}), "the span of the step whose write was refused")
 		})
 	}
 }

@@ -166,21 +166,36 @@ func (e *export) sendTraces(ctx context.Context, protocol string) (err error) {
 	return nil
 }
 
-// manage calls a provider's flush when the process is about to be ended, and its shutdown in stop.
+// manage calls a provider's shutdown in stop, and its flush if stop comes late after the watchdog
+// has tripped.
 func (e *export) manage(flush, shutdown func(context.Context) error) {
 	running, stopping := context.WithCancel(context.Background())
-	var flushing sync.WaitGroup
-	flushing.Go(func() {
-		select {
-		case <-e.source.Ending:
-			e.withinForcedExit(flush)
-		case <-running.Done():
-		}
-	})
+	go e.flushIfLate(running, flush)
 	e.shutdowns = append(e.shutdowns, func(ctx context.Context) error {
 		stopping()
-		flushing.Wait() // the shutdown would cancel its request
 		return shutdown(ctx)
+	})
+}
+
+// flushIfLate flushes after a fifth of the time between the watchdog's trip and the forced exit,
+// unless running has ended. By then the interrupted steps have ended their spans, and a worker whose
+// shutdown does not hang has called stop, so that a slow receiver gets only one request.
+func (e *export) flushIfLate(running context.Context, flush func(context.Context) error) {
+	select {
+	case <-e.source.Ending:
+	case <-running.Done():
+		return
+	}
+	select {
+	case <-time.After(e.source.Timing.ForcedExit / 5):
+	case <-running.Done():
+		return
+	}
+	e.withinForcedExit(func(ctx context.Context) error {
+		if err := flush(ctx); running.Err() == nil { // stop cancels a flush of metrics, and sends them itself
+			return err
+		}
+		return nil
 	})
 }
 
