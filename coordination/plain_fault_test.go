@@ -17,6 +17,7 @@ import (
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/fixture"
+	"github.com/kesita/platform/test/harness/postgres"
 )
 
 // cutOnce is a statement that ends its own session the first time that it is asked for.
@@ -259,4 +260,24 @@ func TestPlain_ALostOutcomeOfAWorkflowWithoutAQueueIsFound(t *testing.T) {
 	a.launch(t, order).start(t, order, "one")
 	harness.Watch(t, d).AwaitStatus(t, "SUCCESS", "one")
 	require.Equal(t, 1, a.runs("charge"))
+}
+
+// After a write that has timed out, pgx by itself waits 15 s for a server that has no reason to hang up.
+func TestPlain_AConnectionWhoseWriteWasInterruptedIsClosed(t *testing.T) {
+	t.Parallel()
+	config := sdkConfig(fixture.Copy(t))
+	config.DatabaseURL = postgres.OverTLS(config.DatabaseURL)
+	a := openPlain(t, config, coordination.WithTiming(patient()))
+	conn, err := a.pool.Acquire(t.Context())
+	require.NoError(t, err)
+	defer conn.Release()
+	session := conn.Conn().PgConn()
+	require.NoError(t, session.Conn().SetDeadline(time.Now())) // as pgx does when a context ends
+	_, err = conn.Exec(t.Context(), `select 1`)
+	require.ErrorContains(t, err, "timeout")
+	select {
+	case <-session.CleanupDone():
+	case <-time.After(12 * time.Second):
+		require.Fail(t, "the connection is still open")
+	}
 }

@@ -100,6 +100,7 @@ func (id Identity) setParameters(config *pgx.ConnConfig) {
 	startup.Set(config, "synchronous_commit", "on")
 	id.requireArrival(config)
 	markErrors(config)
+	closeAfterInterruptedWrite(config)
 	if id.Restrict != nil {
 		id.Restrict(config)
 	}

@@ -109,3 +109,6 @@ func (s watchedStream) Write(p []byte) (int, error) {
 	s.of.noteIO(err)
 	return n, err
 }
+
+// Unwrap lets package lease find the socket, which it closes after an interrupted write.
+func (s watchedStream) Unwrap() io.Writer { return s.w }
