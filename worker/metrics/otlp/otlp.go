@@ -177,26 +177,29 @@ func (e *export) manage(flush, shutdown func(context.Context) error) {
 	})
 }
 
-// flushIfLate flushes after a fifth of the time between the watchdog's trip and the forced exit,
-// unless running has ended. By then the interrupted steps have ended their spans, and a worker whose
-// shutdown does not hang has called stop, so that a slow receiver gets only one request.
+// flushIfLate flushes after each fifth of the time between the watchdog's trip and the forced exit,
+// until running ends. A worker whose shutdown does not hang has called stop before the first flush, so
+// that a slow receiver gets only one request. The later flushes send the spans of steps that ended late.
 func (e *export) flushIfLate(running context.Context, flush func(context.Context) error) {
 	select {
 	case <-e.source.Ending:
 	case <-running.Done():
 		return
 	}
-	select {
-	case <-time.After(e.source.Timing.ForcedExit / 5):
-	case <-running.Done():
-		return
-	}
-	e.withinForcedExit(func(ctx context.Context) error {
-		if err := flush(ctx); running.Err() == nil { // stop cancels a flush of metrics, and sends them itself
-			return err
+	const parts = 5
+	for range parts - 1 {
+		select {
+		case <-time.After(e.source.Timing.ForcedExit / parts):
+			e.withinForcedExit(func(ctx context.Context) error {
+				if err := flush(ctx); running.Err() == nil { // stop cancels a flush of metrics, and sends them itself
+					return err
+				}
+				return nil
+			})
+		case <-running.Done():
+			return
 		}
-		return nil
-	})
+	}
 }
 
 func (e *export) stop() {
