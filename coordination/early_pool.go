@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/multitracer"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/kesita/platform/coordination/internal/pgwrite"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/internal/dburl"
@@ -59,6 +60,7 @@ func NewEarlyPoolWithConfig(ctx context.Context, config *pgxpool.Config) (*pgxpo
 // hooked returns the application's configuration with the hooks that fence its connections.
 func (p *earlyPool) hooked() *pgxpool.Config {
 	config := p.config.Copy()
+	pgwrite.CloseWhenInterrupted(config.ConnConfig)
 	protectEarly(config)
 	config.BeforeConnect = p.beforeConnect
 	prepare := lease.PrepareHook(p.config)

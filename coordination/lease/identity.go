@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/kesita/platform/coordination/internal/pgwrite"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/coordination/timing"
@@ -100,7 +101,7 @@ func (id Identity) setParameters(config *pgx.ConnConfig) {
 	startup.Set(config, "synchronous_commit", "on")
 	id.requireArrival(config)
 	markErrors(config)
-	closeAfterInterruptedWrite(config)
+	pgwrite.CloseWhenInterrupted(config)
 	if id.Restrict != nil {
 		id.Restrict(config)
 	}

@@ -110,5 +110,5 @@ func (s watchedStream) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// Unwrap lets package lease find the socket, which it closes after an interrupted write.
+// Unwrap lets package pgwrite find the connection, to end it after an interrupted write.
 func (s watchedStream) Unwrap() io.Writer { return s.w }
