@@ -6,7 +6,10 @@
 # nightly:  slow checks that add little to those of a newer release. Only `make compat FORMATS=1`, a part of `make check`, runs them.
 # accepted: by check, differences that break no user, each with the reason. The key is the line that the check reports.
 
+- commit: ba3f66a3c5c4c6dab4c45397e526c1b11f78cb1b
+
 - commit: 1121f21bc244b2a63618e4848c4239099ccdc2ed
+  nightly: [output, rolling]
 
 - commit: 3d84e3aa7dd10edeec3e6d07bbf6feb216996c62
   except: [adopted]
