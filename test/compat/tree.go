@@ -47,9 +47,7 @@ func Checkout(t testing.TB) Tree {
 // Tree returns the release's source. The first call extracts it from git history into the user's cache folder.
 func (r Release) Tree(t testing.TB) Tree {
 	t.Helper()
-	cache, err := os.UserCacheDir()
-	require.NoError(t, err)
-	work := filepath.Join(cache, "kesita", "compat", r.Commit)
+	work := filepath.Join(cacheFolder(t), r.Commit)
 	tree, repository := Tree{Dir: filepath.Join(work, "source"), work: work}, Checkout(t).Dir
 	require.NoError(t, RequireCommit(t.Context(), repository, r.Commit))
 	defer lock(t, tree.Dir)()
@@ -106,10 +104,24 @@ func (tree Tree) Tool(t testing.TB) string {
 
 func (tree Tree) build(t testing.TB, source, path string) string {
 	t.Helper()
-	defer lock(t, path)()
-	_, err := Run(t.Context(), tree.Dir, "go", "build", "-o", path, source)
-	require.NoError(t, err)
+	require.NoError(t, build(t, tree.Dir, "-o", path, source))
 	return path
+}
+
+// build runs go build in dir. Builds take turns, also across test processes, because concurrent ones would each compile the packages
+// that they have in common.
+func build(t testing.TB, dir string, args ...string) error {
+	t.Helper()
+	defer lock(t, filepath.Join(cacheFolder(t), "build"))()
+	_, err := Run(t.Context(), dir, "go", append([]string{"build", "-ldflags=-s -w"}, args...)...)
+	return err
+}
+
+func cacheFolder(t testing.TB) string {
+	t.Helper()
+	cache, err := os.UserCacheDir()
+	require.NoError(t, err)
+	return filepath.Join(cache, "kesita", "compat")
 }
 
 // lock keeps other tests and processes away from a path until unlock is called. It creates the path's parent folder.

@@ -45,8 +45,7 @@ func (tree Tree) Workspace(t testing.TB, name string, files Files) Workspace {
 func (w Workspace) Build(t testing.TB, name string, flags ...string) (string, error) {
 	t.Helper()
 	binary := filepath.Join(w.bin, name)
-	_, err := Run(t.Context(), w.Dir, "go", slices.Concat([]string{"build", "-o", binary}, flags, []string{"./cmd/" + name})...)
-	return binary, err
+	return binary, build(t, w.Dir, slices.Concat([]string{"-o", binary}, flags, []string{"./cmd/" + name})...)
 }
 
 // Program is Build for a program that must compile.
