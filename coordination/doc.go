@@ -20,7 +20,7 @@
 //   - To submit a workflow, use [workflow.Client.Submit].
 //   - To write to the database outside [workflow.RunTransaction], use [Runtime.OpenPool], or
 //     [Runtime.ConfigurePool] for a pool of your own.
-//   - To call another system, send the request through [Runtime.Transport].
+//   - To call another system, send the request through [Runtime.HTTPClient].
 //   - To answer health checks, use [Runtime.Health] or [Runtime.Readiness].
 //
 // # Risks

@@ -49,7 +49,7 @@ func TestTheExamplesOfTheRuntimeRun(t *testing.T) {
 	t.Setenv("CARRIER_URL", carrier.URL)
 	ExampleRuntime_OpenPool()
 	require.NotEmpty(t, o.Order(t, "order-1"))
-	ExampleRuntime_Transport()
+	ExampleRuntime_HTTPClient()
 	require.Equal(t, "order-1", <-shipped)
 	ExampleRuntime_Readiness()
 	require.Equal(t, "3", o.Text(t, `select count(*) from workflow_coordination.executor where state = 'released'`))

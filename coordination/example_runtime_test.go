@@ -37,11 +37,12 @@ func ExampleRuntime_OpenPool() {
 }
 
 // A request is sent only after the database has confirmed the lease.
-func ExampleRuntime_Transport() {
+func ExampleRuntime_HTTPClient() {
 	ctx := context.Background()
 	r, shutdown := opened(ctx)
 	defer shutdown()
-	client := &http.Client{Transport: r.Transport(&http.Transport{DisableKeepAlives: true}), Timeout: time.Minute}
+	client := r.HTTPClient()
+	client.Timeout = time.Minute
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, os.Getenv("CARRIER_URL"), http.NoBody)
 	check(err)
 	request.Header.Set("Idempotency-Key", "order-1") // the next worker may send it again

@@ -89,7 +89,8 @@ func start(ctx context.Context, database, carrier string) (*coordination.Runtime
 	}
 	pool, err := r.OpenPool(ctx, database, 10)
 	if err == nil {
-		client := &http.Client{Transport: r.Transport(&http.Transport{DisableKeepAlives: true}), Timeout: time.Minute}
+		client := r.HTTPClient()
+		client.Timeout = time.Minute
 		register(r, pool, client, carrier)
 		err = r.Launch(ctx)
 	}

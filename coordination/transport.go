@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"time"
 
@@ -14,6 +15,20 @@ import (
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/coordination/workflow"
 )
+
+// HTTPClient returns a new client for the calls that workflow code makes to other systems. It confirms
+// the lease before each request, as [Runtime.Transport] describes, and never resends a request by
+// itself: each one gets a connection of its own, and uses HTTP/1.1. Like http.DefaultClient, it obeys
+// the proxy variables, and has no Timeout until you set one.
+func (r *Runtime) HTTPClient() *http.Client {
+	t := r.config.Timing
+	once := &http.Transport{
+		Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: t.Connect, KeepAlive: t.SilentPeer}).DialContext,
+		TLSHandshakeTimeout: t.Connect, DisableKeepAlives: true, Protocols: new(http.Protocols),
+	}
+	once.Protocols.SetHTTP1(true)
+	return &http.Client{Transport: r.Transport(once)}
+}
 
 // Transport wraps next so that the database confirms the lease before each request, including
 // redirects. The fence protects only the database, so workflow code should send all its HTTP
@@ -29,9 +44,10 @@ import (
 //   - A request without it, other than GET or HEAD, disables early takeover until its response body
 //     is closed. If the worker dies meanwhile, its peers wait for the lease to expire.
 //
-// next must not be nil, and must send each request only once. An http.Transport does so if
-// DisableKeepAlives is set and HTTP/2 is off. Otherwise it silently resends a request when a reused
-// connection fails, without a new check of the lease.
+// Use [Runtime.HTTPClient] unless you need a transport of your own. next must not be nil, and must send
+// each request only once. An http.Transport does so if DisableKeepAlives is set and its Protocols
+// allow only HTTP/1. Otherwise it silently resends a request when a reused connection fails or an
+// HTTP/2 server refuses the stream, without a new check of the lease.
 func (r *Runtime) Transport(next http.RoundTripper) http.RoundTripper {
 	if r.Replaying() {
 		return refusingTransport{r}
