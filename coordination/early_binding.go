@@ -209,8 +209,6 @@ func (p *earlyPool) candidates() (candidates []*Runtime, leases uint64) {
 // admit returns the identity with which r fences an early pool, or lease.ErrEndpoint if the pool has
 // another database.
 func (r *Runtime) admit(ctx context.Context, config *pgxpool.Config) (lease.Identity, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.config.Timing.Statement)
-	defer cancel()
 	if err := r.identity.Reaches(ctx, r.control, config); err != nil {
 		return lease.Identity{}, err
 	}

@@ -57,7 +57,8 @@ func NewPool(sdk context.Context, url string) (*pgxpool.Pool, error) {
 // the error matches lease.ErrNotWorker.
 //
 // The tracer, dialer, hooks and timeouts of config are kept. Its application_name is replaced, and
-// synchronous_commit is turned on. Kesita puts no time limit on its statements or transactions.
+// each new session gets a synchronous_commit of at least on. Kesita puts no time limit on its
+// statements or transactions.
 func (r *Runtime) ConfigurePool(config *pgxpool.Config) error {
 	return r.configurePool(context.Background(), config)
 }
@@ -66,8 +67,6 @@ func (r *Runtime) configurePool(ctx context.Context, config *pgxpool.Config) err
 	if config == nil || config.ConnConfig == nil || config.ConnConfig.RuntimeParams == nil {
 		return fmt.Errorf("%w: ConfigurePool needs a configuration from pgxpool.ParseConfig", ErrConfiguration)
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.config.Timing.Statement)
-	defer cancel()
 	identity, err := r.identity.Examine(ctx, r.control, r.database, config)
 	if err != nil {
 		return err

@@ -255,7 +255,7 @@ func (r *Runtime) newSDK(ctx context.Context) (err error) {
 	r.sdk, err = dbos.NewContext(ctx, dbos.Config{
 		AppName: r.config.Application, ApplicationVersion: r.config.Version, ExecutorID: r.identity.ExecutorID.String(),
 		SystemDBPool: r.sdkPool, DatabaseSchema: journal.Schema, SkipMigrations: true, EnablePatching: needsPatchingEnabled(),
-		SystemDBStartupTimeout: r.config.Timing.Statement, Logger: r.sdkLogger(),
+		SystemDBStartupTimeout: r.config.Timing.ConnectAny() + r.config.Timing.Statement, Logger: r.sdkLogger(),
 	})
 	if err == nil {
 		err = r.sdkWaits.Attach(r.sdk)

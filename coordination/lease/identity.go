@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,8 +66,8 @@ type Identity struct {
 // resetting the session cannot remove them. If the ID does not reach the server, as behind most
 // poolers, connecting fails with ErrIdentityLost.
 //
-// It also overrides two server defaults. It turns synchronous_commit on, because a crash of the
-// server could otherwise lose a step that this process considers done. And it sets the default
+// It also overrides two server defaults. It raises synchronous_commit to at least on, because a crash
+// of the server could otherwise lose a step that this process considers done. And it sets the default
 // isolation to READ COMMITTED, because checkpoints use the default, and concurrent ones fail at
 // stricter levels.
 func (id Identity) Apply(config *pgx.ConnConfig) {
@@ -78,7 +79,7 @@ func (id Identity) Apply(config *pgx.ConnConfig) {
 	}
 	startup.Set(config, "idle_in_transaction_session_timeout", milliseconds(id.Timing.IdleInTransaction))
 	startup.Set(config, "default_transaction_isolation", "read committed")
-	config.ConnectTimeout = id.Timing.Connect
+	config.ConnectTimeout = min(cmp.Or(config.ConnectTimeout, id.Timing.Connect), id.Timing.Connect)
 	if !id.copies(config.ConnString()) {
 		config.DialFunc, config.OnPgError = dialer(id.Timing), id.onError
 		return
@@ -98,7 +99,6 @@ func (id Identity) setParameters(config *pgx.ConnConfig) {
 	config.RuntimeParams["application_name"] = "kesita:" + id.ExecutorID.String()
 	startup.Set(config, identitySetting, id.ExecutorID.String())
 	startup.Set(config, "tcp_user_timeout", milliseconds(id.Timing.SilentPeer))
-	startup.Set(config, "synchronous_commit", "on")
 	id.requireArrival(config)
 	markErrors(config)
 	pgwrite.CloseWhenInterrupted(config)
@@ -183,6 +183,7 @@ func (id Identity) PoolConfig(url string, maxConns int32) (*pgxpool.Config, erro
 			startup.DeferInPool(config)
 		}
 	}
+	keepCommitsRaised(config)
 	id.reportAcquired(config)
 	if id.Pooled {
 		AddTracer(config.ConnConfig, startup.Keeper{})
@@ -215,17 +216,17 @@ func (id Identity) JournalConfig(url string, maxConns int32) (*pgxpool.Config, e
 		}
 		return kept
 	}
-	id.limitDial(config)
+	limitDial(config)
 	return config, nil
 }
 
 // limitDial enforces the connect timeout with a deadline on the socket instead of a context. The
 // SDK would treat an expired context as a request to stop, and would not retry.
-func (id Identity) limitDial(config *pgxpool.Config) {
-	dial := config.ConnConfig.DialFunc
+func limitDial(config *pgxpool.Config) {
+	dial, limit := config.ConnConfig.DialFunc, config.ConnConfig.ConnectTimeout
 	config.ConnConfig.ConnectTimeout = 0
 	config.ConnConfig.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
-		limited, cancel := context.WithTimeout(ctx, id.Timing.Connect) // an application's dialer may have no limit
+		limited, cancel := context.WithTimeout(ctx, limit) // an application's dialer may have no limit
 		defer cancel()
 		conn, err := dial(limited, network, address)
 		if err != nil && ctx.Err() == nil {
@@ -234,7 +235,7 @@ func (id Identity) limitDial(config *pgxpool.Config) {
 		if err != nil {
 			return nil, err
 		}
-		_ = conn.SetDeadline(time.Now().Add(id.Timing.Connect)) // if this fails, so does the first read
+		_ = conn.SetDeadline(time.Now().Add(limit)) // if this fails, so does the first read
 		return conn, nil
 	}
 	welcome := config.AfterConnect

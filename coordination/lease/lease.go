@@ -114,9 +114,9 @@ func (l *Lease) untilNext() time.Duration {
 	return l.config.Timing.Renew
 }
 
-// RunOnce makes one attempt to renew the lease, which takes at most Timing.RenewAttempt. It returns
-// ErrLost if the database refused. After any other error the lease may still be valid, and the next
-// attempt uses a new connection.
+// RunOnce makes one attempt to renew the lease, which takes at most Timing.RenewAttempt once it has a
+// connection. It returns ErrLost if the database refused. After any other error the lease may still
+// be valid, and the next attempt uses a new connection.
 func (l *Lease) RunOnce(ctx context.Context) (err error) {
 	l.renewMu.Lock()
 	defer l.renewMu.Unlock()
@@ -125,9 +125,7 @@ func (l *Lease) RunOnce(ctx context.Context) (err error) {
 	}
 	ctx, end := l.config.Log.Begin(ctx, event.Renewal)
 	defer func() { end(err) }()
-	attempt, cancel := context.WithTimeout(ctx, l.config.Timing.RenewAttempt)
-	defer cancel()
-	sent, expires, err := l.renew(attempt)
+	sent, expires, err := l.renew(ctx)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return ctx.Err()
@@ -155,6 +153,8 @@ func (l *Lease) renew(ctx context.Context) (sent time.Time, expires *time.Time, 
 	if err != nil {
 		return time.Time{}, nil, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, l.config.Timing.RenewAttempt)
+	defer cancel()
 	sent = time.Now()
 	err = conn.QueryRow(ctx, queries.Get("renew"), l.config.Owner.ExecutorID).Scan(&expires)
 	if err != nil {
@@ -181,6 +181,8 @@ func (l *Lease) connection(ctx context.Context) (*pgx.Conn, error) {
 }
 
 func (l *Lease) connect(ctx context.Context) (*pgx.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, l.config.Timing.ConnectAny())
+	defer cancel()
 	config := l.config.Connection.Copy()
 	if l.config.SignIn != nil {
 		if err := l.config.SignIn(ctx, config); err != nil {
@@ -191,6 +193,8 @@ func (l *Lease) connect(ctx context.Context) (*pgx.Conn, error) {
 	if err != nil || l.config.Welcome == nil {
 		return conn, err
 	}
+	ctx, cancel = context.WithTimeout(ctx, l.config.Timing.Connect)
+	defer cancel()
 	if err := l.config.Welcome(ctx, conn); err != nil {
 		_ = conn.Close(ctx)
 		return nil, err

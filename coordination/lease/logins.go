@@ -49,7 +49,7 @@ func (l *Logins) all() []login {
 
 // run calls use with a new connection, because the login's pool may have none to spare.
 func (o login) run(ctx context.Context, use func(Connection) error) error {
-	ctx, cancel := context.WithTimeout(ctx, o.id.Timing.Statement)
+	ctx, cancel := context.WithTimeout(ctx, o.id.Timing.ConnectAny()+o.id.Timing.Statement)
 	defer cancel()
 	connection, err := o.id.trialConfig(ctx, o.config)
 	if err != nil {

@@ -65,9 +65,7 @@ func (l *Lease) trialFor(ctx context.Context, state string) *trial {
 	l.trials[state] = t
 	go func() {
 		defer close(t.done)
-		limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), l.config.Timing.Connect+l.config.Timing.RenewAttempt)
-		defer cancel()
-		t.outage = l.confirms(limited, state)
+		t.outage = l.confirms(context.WithoutCancel(ctx), state)
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		t.ended = time.Now()
@@ -80,6 +78,8 @@ func (l *Lease) trialFor(ctx context.Context, state string) *trial {
 func (l *Lease) confirms(ctx context.Context, state string) bool {
 	executor := l.config.Owner.ExecutorID
 	conn, err := l.connect(ctx)
+	ctx, cancel := context.WithTimeout(ctx, l.config.Timing.Connect+l.config.Timing.RenewAttempt)
+	defer cancel()
 	if stateOf(err) == tooManyConnections && state != tooManyConnections { // that does not explain the error
 		_, err = l.config.Control.Exec(ctx, queries.Get("try_write"), executor)
 		return pgerr.Of(err) == pgerr.Outage && stateOf(err) != tooManyConnections

@@ -14,6 +14,8 @@ import (
 // Route returns the identity for connections like those of config: it has Pooled set if they pass
 // through a pooler in session mode. For a pooler in another mode, the error matches ErrIdentityLost.
 func (id Identity) Route(ctx context.Context, config *pgxpool.Config) (Identity, error) {
+	ctx, cancel := context.WithTimeout(ctx, id.Timing.ConnectAny()+id.Timing.Statement)
+	defer cancel()
 	connection, err := id.trialConfig(ctx, config)
 	if err != nil {
 		return id, err
@@ -50,6 +52,8 @@ func (id Identity) trialConfig(ctx context.Context, config *pgxpool.Config) (*pg
 // It asks whether that database has a session of this executor. No replica or copy has one, and
 // every login may ask.
 func (id Identity) Reaches(ctx context.Context, control *pgxpool.Pool, config *pgxpool.Config) error {
+	ctx, cancel := context.WithTimeout(ctx, id.Timing.ConnectAny()+id.Timing.Statement)
+	defer cancel()
 	connection, err := id.trialConfig(ctx, config)
 	if err != nil {
 		return err

@@ -29,7 +29,7 @@ type Timing struct {
 	// Renew is the interval between two lease renewals, measured between the requests. Production:
 	// 10 s.
 	Renew time.Duration
-	// RenewAttempt is the timeout of one renewal. Production: 5 s.
+	// RenewAttempt is the timeout of one renewal, on a connection that is open. Production: 5 s.
 	RenewAttempt time.Duration
 	// Lease is how long a lease is valid after a renewal, by the database's clock. Production:
 	// 75 s.
@@ -104,7 +104,8 @@ type Timing struct {
 	// Transaction is how long after its first write a transaction of Kesita's own pools may write,
 	// and how long a lost worker's transaction may hold up its takeover. Production: 20 s.
 	Transaction time.Duration
-	// Connect is the timeout for opening a connection. Production: 5 s.
+	// Connect is the timeout for opening a connection to one address. A shorter connect_timeout in
+	// the URL replaces it. Production: 5 s.
 	Connect time.Duration
 	// SilentPeer is how long the other end of a database connection may be unresponsive. It sets
 	// TCP_USER_TIMEOUT and the keep-alive times. Production: 15 s.
@@ -278,6 +279,12 @@ func (t Timing) TakeoverOverdue() float64 {
 // checks of the monitor. Production: 136 s, or more if the polling interval exceeds 120 s.
 func (t Timing) BacklogStall(poll time.Duration) time.Duration {
 	return max(t.ClaimBackoff, poll)*105/100 + 2*t.Monitor
+}
+
+// ConnectAny is the timeout for opening a connection to any of a URL's addresses, which are tried in
+// turn. It allows for three that do not answer. Production: 20 s.
+func (t Timing) ConnectAny() time.Duration {
+	return 4 * t.Connect
 }
 
 // Drain is how long a stopping worker lets its steps finish by default. It is part of Shutdown. It is

@@ -1,0 +1,81 @@
+package coordination_test
+
+import (
+	"net/url"
+	"testing"
+	"time"
+
+	"github.com/dbos-inc/dbos-transact-golang/dbos"
+	"github.com/stretchr/testify/require"
+
+	"github.com/kesita/platform/coordination"
+	"github.com/kesita/platform/coordination/timing"
+	"github.com/kesita/platform/test/harness"
+	"github.com/kesita/platform/test/harness/fixture"
+)
+
+// withFirstHost returns a URL with two hosts that both lead to the database, and the network of the first.
+func withFirstHost(t *testing.T, d *fixture.Database) (*harness.Proxy, string) {
+	t.Helper()
+	first, _ := harness.Between(t, d.WorkerURL)
+	both, err := url.Parse(d.WorkerURL)
+	require.NoError(t, err)
+	both.Host = first.Address() + "," + both.Host
+	return first, both.String() + "&target_session_attrs=read-write"
+}
+
+// quickRenewals has production's proportions, in which a lost host takes as long as a whole renewal may.
+func quickRenewals() timing.Timing {
+	t := timing.Production()
+	t.Renew, t.RenewAttempt, t.Connect = 3*time.Second, 2*time.Second, 2*time.Second
+	return t
+}
+
+// awaitRenewal waits until the lease has been renewed twice, because the first may have been under way.
+func awaitRenewal(t *testing.T, o *harness.Observer, r *coordination.Runtime) {
+	t.Helper()
+	expiry := func() string {
+		return o.Text(t, `select expires_at from workflow_coordination.executor where executor_id = $1`, r.ExecutorID())
+	}
+	for range 2 {
+		before := expiry()
+		harness.Await(t, "a renewal", func() bool {
+			select {
+			case <-r.Verdict():
+				require.FailNow(t, "the watchdog has tripped")
+			default:
+			}
+			return expiry() != before
+		})
+	}
+}
+
+func TestLostHost_AWorkerContinuesOnTheNextHost(t *testing.T) {
+	t.Parallel()
+	d := fixture.Copy(t)
+	o := harness.Watch(t, d)
+	first, both := withFirstHost(t, d)
+	c := config(d)
+	c.DatabaseURL, c.Timing = both, quickRenewals()
+	r := launch(t, c, single)
+	awaitRenewal(t, o, r.Runtime)
+
+	first.Silence()
+	first.Reset()
+	awaitRenewal(t, o, r.Runtime)
+	harness.Submit(t, d, orders, "shop.order", "a")
+	o.AwaitStatus(t, "SUCCESS", "a")
+}
+
+func TestLostHost_APlainApplicationStartsOnTheNextHost(t *testing.T) {
+	t.Parallel()
+	d := adopted(t)
+	first, both := withFirstHost(t, d)
+	first.Silence()
+	c := sdkConfig(d)
+	c.DatabaseURL = both
+	a := openPlain(t, c, coordination.WithTiming(quickRenewals()))
+	order := a.saga(func(dbos.Context) error { return nil })
+	require.Equal(t, "charged", resultOf(t, a.launch(t, order).start(t, order, "a")))
+	awaitRenewal(t, harness.Watch(t, d), a.Runtime)
+}
