@@ -1,4 +1,4 @@
-# `make help` lists the tasks. test/stage.sh says which tests each stage runs, and test/check.sh orders the stages of ci and check.
+# `make help` lists the tasks. test/stage.sh says which tests each stage runs, and test/check.sh orders the stages.
 SHELL := /bin/bash
 .SHELLFLAGS := -eu -o pipefail -c
 .DEFAULT_GOAL := help
@@ -50,7 +50,7 @@ generate: ## rewrite the generated files
 	go generate ./...
 
 .PHONY: setup
-setup: ## install the tools that make check needs besides Go, or say which are missing (FOR=kubernetes installs only those of that target)
+setup: ## install the tools that make check needs besides Go, or say which are missing (FOR=ci or FOR=kubernetes installs only those of that target)
 	@bash test/setup.sh $(call given,FOR)
 
 # Nothing is built where the public registry can be reached.
@@ -61,20 +61,28 @@ providers: ## mirror the pinned Terraform providers in the user's cache, and pri
 ##@ Test
 
 .PHONY: test
-test: ## run the unit and database tests, and kill, freeze and crash real workers; needs only Go
+test: ## test the lease, the fence, the journal, both workflow APIs and both services, and kill, freeze and crash real workers; needs only Go
 	@$(STAGE) test
 
 .PHONY: suite
 suite: ## run only the tests of make test that kill, freeze and crash workers; one of them uses the production lease
 	@$(STAGE) suite
 
+.PHONY: test-all
+test-all: ## run make test, install PgBouncer and Chromium, and run the other tests of the Go code and the documents
+	@bash test/check.sh test-all
+
 .PHONY: ci
-ci: setup ## run what CI runs for each change: make test, the linters, and the tests of compatibility, failures and deployment
+ci: ## run what CI runs for each change: make test-all, the linters, and the tests of compatibility and failures
 	@bash test/check.sh ci
 
+.PHONY: infrastructure
+infrastructure: ## test the Terraform modules, the images and the release commands; needs Terraform, a container engine and a cluster
+	@bash test/check.sh infrastructure
+
 .PHONY: check
-check: setup ## run the nightly checks: make ci, the slow tests, the race detector, the mutants, the model checker, a real model server and the newest DBOS
-	@bash test/check.sh all
+check: ## run the nightly checks: make ci, make infrastructure, the slow tests, the race detector, the mutants, the model checker, a real model server and the newest DBOS
+	@bash test/check.sh check
 
 # Built and not `go run`: a signal must reach the program, which then removes what it created. These variables count only when they are
 # written after `make`, so that an exported KUBECONFIG cannot turn the tests against somebody's cluster.
@@ -113,11 +121,34 @@ scan: ## find known misconfigurations in Terraform and the Dockerfile (the first
 opentofu: providers ## plan and apply with OpenTofu instead of Terraform (the first run builds it)
 	@$(STAGE) opentofu
 
+##@ Further stages of make test-all
+
+.PHONY: library
+library: ## test the runtime, both workflow APIs, the migration and a service's binary
+	@$(STAGE) library
+
+.PHONY: commands
+commands: ## test the command line and the console
+	@$(STAGE) commands
+
+.PHONY: samples
+samples: ## test the two bundled services, their document parser and the demo
+	@$(STAGE) samples
+
+.PHONY: others
+others: ## test the packages that belong to no other stage, which are the tests' own tools
+	@$(STAGE) others
+
+.PHONY: documents
+documents: ## check the links and commands of the manual, the alerts, the house rules, and that each mutant still applies
+	@$(STAGE) documents
+
 ##@ Further stages of make ci
 
 .PHONY: style
 style: ## check the format, and lint Go, Terraform and the GitHub workflows (the first run builds the linters)
 	$(TOOL) golangci-lint run --allow-parallel-runners ./...
+	$(TOOL) golangci-lint run --allow-parallel-runners --build-tags kesita_demo ./test/scenario ./worker/operator ./worker/corpus/source
 	go tool -modfile=test/tools/actionlint/go.mod actionlint -shellcheck= -pyflakes=
 	for folder in modules infra environments examples; do \
 		(cd $$folder && go tool -modfile="$(CURDIR)/test/tools/tflint/go.mod" tflint --recursive --config="$(CURDIR)/.tflint.hcl"); done
@@ -155,6 +186,8 @@ processes: ## run the other tests that hold real workers to deadlines
 early: ## run the tests of make suite again, with the early takeover that workers have by default
 	@$(STAGE) early
 
+##@ Further stages of make infrastructure, which also runs make kubernetes
+
 .PHONY: terraform
 terraform: providers ## test the Terraform modules and the release commands
 	@$(STAGE) terraform
@@ -167,19 +200,15 @@ staging: providers ## apply environments/staging to the simulation of Azure, tes
 containers: ## test the container images
 	@$(STAGE) containers
 
-.PHONY: others
-others: ## test the packages that belong to no other stage
-	@$(STAGE) others
+.PHONY: deployments
+deployments: providers ## rehearse the Azure guides, the alerts, the release pipeline and faults of Azure in the simulation
+	@$(STAGE) deployments
 
 ##@ Further stages of make check
 
 .PHONY: slow
 slow: ## run the slow tests of costs, large inputs and rare interruptions
 	@$(STAGE) slow
-
-.PHONY: deployments
-deployments: providers ## rehearse the Azure guides, the alerts, the release pipeline and faults of Azure in the simulation
-	@$(STAGE) deployments
 
 .PHONY: demos
 demos: ## test make up, and how make demo ends when it is interrupted or fails

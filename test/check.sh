@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Runs the stages of `make ci` (argument: ci) or of `make check` (argument: all), from the repository's root. Each stage is a target of
-# the Makefile. Every stage runs, also after one has failed; the end lists how long each took and the commands that repeat the failures.
+# Runs the stages of `make test-all`, `make ci`, `make infrastructure` or `make check`, from the repository's root. The argument is the
+# target's name. Each stage is a target of the Makefile. Every stage runs, also after one has failed; the end lists how long each took and
+# the commands that repeat the failures.
 #
 # The stage "kubernetes" starts a cluster of its own, which needs cgroup v1. On other machines, set CHECK_KUBECONFIG and CHECK_LOAD to what
 # docs/verify.md describes as KUBECONFIG and LOAD.
@@ -38,24 +39,47 @@ together() {
 
 trap 'kill $(jobs -p) 2>/dev/null; exit 130' INT TERM
 
-stages test
-together 'style vulnerabilities' 'compat'
-# The next stages hold real workers to deadlines, so the compilers run before them and not beside them.
-together 'compiled' 'providers'
-# The failure tests start dozens of workers at once, and those of "processes" compile programs. Together they would starve each other.
-together 'failures nemesis' 'terraform'
-together processes early
-together 'staging' 'containers others'
-stages kubernetes
+# install ends the run if it fails, because the following stages would only fail for the same reason.
+install() { bash test/setup.sh "$@" || exit; }
 
-if [ "$1" = all ]; then
-	together deployments slow
-	stages demos race attacks conformance differential llama
+remaining_tests() {
+	stages library commands samples others documents
+}
+
+ci() {
+	stages test # first, to show that it needs nothing of what is installed next
+	install ci
+	stages style vulnerabilities
+	remaining_tests
+	stages compat
+	# The next stages hold real workers to deadlines, so the compiler runs before them and not beside them.
+	stages compiled
+	# The failure tests start dozens of workers at once, and those of "processes" compile programs. Together they would starve each other.
+	together failures nemesis
+	together processes early
+}
+
+infrastructure() {
+	install
+	stages providers terraform
+	together staging containers
+	stages kubernetes deployments
+}
+
+nightly() {
+	stages slow demos race attacks conformance differential llama
 	FORMATS=1 stages compat
 	# A mutant counts as dead when a test fails, so the tests must pass without it. PASSED says that the stages above have shown that.
 	grep -q FAILED "$durations" || export PASSED=1
 	together 'mutants' 'newest analysis'
-fi
+}
+
+case "${1:-}" in
+test-all) stages test; install ci; remaining_tests ;;
+ci | infrastructure) "$1" ;;
+check) ci; infrastructure; nightly ;;
+*) echo "test/check.sh: the argument must be test-all, ci, infrastructure or check" >&2 && exit 2 ;;
+esac
 
 printf '\nbegan       took  stage\n'
 sort "$durations"

@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# Installs what `make ci` and `make check` need besides Go, on Debian and Ubuntu; elsewhere it names what is missing. `make test` needs none of it.
-# With the argument "kubernetes", it installs only what `make kubernetes` and `make cluster` need.
+# Installs what `make check` needs besides Go, on Debian and Ubuntu; elsewhere it names what is missing. `make test` needs none of it.
+# With the argument "ci", it installs only what `make test-all` and `make ci` need, and with "kubernetes" only what `make kubernetes` and
+# `make cluster` need.
 set -euo pipefail
 PATH="$PATH:/usr/sbin:/usr/local/sbin" # Debian keeps pgbouncer there
 case "${1:-}" in
-'' | kubernetes) ;;
+'' | ci | kubernetes) ;;
 *)
-	echo "setup: FOR takes only kubernetes, and not $1" >&2
+	echo "setup: FOR takes only ci or kubernetes, and not $1" >&2
 	exit 2
 	;;
 esac
@@ -14,22 +15,21 @@ esac
 # Each line: a command, and the packages that bring it.
 needed='git git
 openssl openssl'
+if [ "${1:-}" != kubernetes ]; then
+	needed+=$'\npsql postgresql-client\npgbouncer pgbouncer\njq jq\ncurl curl'
+	# Pages are tested in a real browser; machines of GitHub have Chrome, and no package of Chromium.
+	command -v google-chrome >/dev/null || needed+=$'\nchromium chromium fonts-liberation'
+fi
 # The cluster of `make kubernetes` runs only on Linux.
-[ "$(uname -s)" != Linux ] || needed+=$'\ncontainerd containerd\nrunc runc\nip iproute2\niptables iptables\nnsenter util-linux'
-others='gcc gcc libc6-dev
-psql postgresql-client
-pgbouncer pgbouncer
-docker-compose docker-compose
-node nodejs
-npm npm
-jq jq
-curl curl
-spin spin'
-# A machine may have Docker's client and no engine.
-docker info >/dev/null 2>&1 || others+=$'\ndockerd docker.io iptables'
-# Pages are tested in a real browser; machines of GitHub have Chrome, and no package of Chromium.
-command -v google-chrome >/dev/null || others+=$'\nchromium chromium fonts-liberation'
-[ "${1:-}" = kubernetes ] || needed+=$'\n'$others
+if [ "${1:-}" != ci ] && [ "$(uname -s)" = Linux ]; then
+	needed+=$'\ncontainerd containerd\nrunc runc\nip iproute2\niptables iptables\nnsenter util-linux'
+fi
+if [ -z "${1:-}" ]; then
+	# A C compiler turns cgo on, after which Go compiles nearly everything again. Only the race detector and the model checker need one.
+	needed+=$'\ngcc gcc libc6-dev\ndocker-compose docker-compose\nnode nodejs\nnpm npm\nspin spin'
+	# A machine may have Docker's client and no engine.
+	docker info >/dev/null 2>&1 || needed+=$'\ndockerd docker.io iptables'
+fi
 
 missing=()
 while read -r command packages; do
@@ -48,7 +48,7 @@ if [ "${#missing[@]}" -gt 0 ]; then
 		exit 1
 	}
 fi
-command -v terraform >/dev/null || {
+[ "${1:-}" = ci ] || command -v terraform >/dev/null || {
 	echo "setup: install Terraform 1.11 or newer: developer.hashicorp.com/terraform/install" >&2
 	exit 1
 }
@@ -76,6 +76,8 @@ elif [ ! -d "$tools/debian" ]; then
 	for package in "$fresh"/*.deb; do dpkg-deb --extract "$package" "$fresh/root"; done
 	mv "$fresh/root" "$tools/debian"
 fi
+
+[ "${1:-}" != ci ] || exit 0
 
 # Debian has no Kubernetes servers, so they come from conda-forge. Change the version here and in the package tools together.
 kubernetes=1.34.3

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs one stage of the tests, from the repository's root: `bash test/stage.sh race` is what `make race` does.
 # This file says which packages belong to each stage and how many run at once. test/check.sh says in which order the stages run.
-# A package that no stage names is tested by the stage "others".
+# A package that no stage names is tested by the stage "others". `bash test/stage.sh --list library` prints a stage's packages.
 # shellcheck disable=SC2086 # lists of packages are split into words on purpose
 set -euo pipefail
 
@@ -14,18 +14,22 @@ without() {
 	wanted=$(go list $1) && unwanted=$(go list $2) && grep -vxF "$unwanted" <<<"$wanted"
 }
 
-# The console's tests need a browser, and those of the dev command start servers and workers.
-worker=$(without ./worker/... './worker/operator/console ./worker/dev')
-# cmd/kesita/image is left out, because its tests compile every program.
-programs='./cmd/kesita/command ./cmd/provider/...'
-unit="$worker ./coordination/... ./internal/... $programs"
-# The failure suite comes first, so that it waits for leases to expire while the other packages use the processors.
-quick="./test/failure/suite $unit ./test/harness/run ./test/scenario ./test/scenario/evidence"
+# "test" needs nothing but Go, and must stay within five minutes on two cores. The failure suite comes first, so that it waits for
+# leases to expire while the other packages use the processors. The tests of internal/postgres download servers.
+core="./test/failure/suite ./test/roundtrip $(without './coordination/... ./internal/...' './coordination ./coordination/workflow/... ./internal/postgres')"
+# A test that starts a worker or migrates a database costs a second or two of processor time, mostly in PostgreSQL, which parses and
+# plans each statement again on each new connection. Packages that consist of such tests have stages of their own. The longest package
+# of each comes first, because go test starts them in this order.
+library='./coordination ./coordination/workflow/... ./worker/migrate ./worker/app ./worker/metrics/... ./worker/hosts ./worker/internal/...'
+commands='./cmd/kesita/command ./worker/operator/... ./cmd/kesita/release ./internal/postgres'
+samples='./worker/product/... ./worker/corpus/... ./worker/document/... ./cmd/provider/... ./test/scenario ./test/scenario/evidence'
+# These take seconds, and fail when a page, an alert or a mutant no longer fits the code.
+documents='./test/documents ./test/documents/policy ./test/documents/alerts ./test/nemesis/mutants'
 
-# These tests of the quick packages are run by "slow" instead. They measure costs, create thousands of workflows, try every way to
+# These tests of the first four lists are run by "slow" instead. They measure costs, create thousands of workflows, try every way to
 # weaken the fence, compile programs, or need setpriv.
 slow_tests='^Test(TheCostOf|AMigrationKilledAtAny|AFirstMigrationThatIsKilled|ABurstOf|AWeakenedGuardIsFoundByTrying|AHoleInTheFence'
-slow_tests+='|ServerTools_|ARealWorkerTellsOfWork|TheDocumentsOfASubfolder|.*HoweverBusy)|^TestRecovery$/^TenThousand'
+slow_tests+='|ServerTools_|ARealWorkerTellsOfWork|TheDocumentsOfASubfolder|.*HoweverBusy|Calendar_AgreesWithAClock)|^TestRecovery$/^TenThousand'
 # So are these packages. They parse the largest documents, start three servers, or step through a page in a browser.
 slow_packages='./test/failure/memory ./test/failure/scale ./test/documents/recovery'
 
@@ -37,8 +41,8 @@ sequential='
 	./worker/corpus/index ./worker/corpus/source ./worker/corpus/split ./worker/document ./worker/hosts ./worker/migrate
 	./worker/product ./worker/product/ledger ./worker/product/store ./worker/product/task'
 
-# These need a container engine.
-containers='./test/deployment/image'
+# These need a container engine, or compile the programs as they go into images, which shares nothing with the other builds.
+containers='./test/deployment/image ./test/deployment/azure/replica ./cmd/kesita/image'
 # These need Terraform and the mirror of its providers.
 terraform='./test/deployment/terraform ./test/deployment/azure/terraform ./test/deployment/release'
 # These tests of those packages are run by "deployments" instead. They rehearse whole releases, or repeat an apply for each fault of Azure.
@@ -56,13 +60,34 @@ analysis='./test/nemesis/model ./test/documents/operations'
 # Each of these is a stage by itself, or part of "newest".
 separate='./test/deployment/kubernetes/suite ./test/failure ./test/nemesis ./test/failure/upgrade ./test/compat/... ./test/llama'
 
+# list prints the packages of a stage of `make test-all`.
+list() {
+	local named="$core $library $commands $samples $documents $containers $terraform $staging $deployments $processes $demos"
+	case "$1" in
+	test) go list $core ;;
+	library | commands | samples | documents) go list ${!1} ;;
+	others) without ./... "$named $slow_packages $analysis $separate" ;;
+	*) echo "test/stage.sh: there is no list for the stage '$1'" >&2 && return 2 ;;
+	esac
+}
+
 case "${1:-}" in
+--list)
+	list "${2:-}"
+	;;
 test)
-	"${runner[@]}" -vet=off -p 3 -skip "$slow_tests" -timeout 20m $quick
+	"${runner[@]}" -vet=off -p 3 -skip "$slow_tests" -timeout 20m $core
+	;;
+library | commands | samples)
+	"${runner[@]}" -vet=off -p 2 -skip "$slow_tests" -timeout 20m ${!1}
+	;;
+documents | others)
+	packages=$(list "$1")
+	"${runner[@]}" -vet=off -p 2 -timeout 20m $packages
 	;;
 slow)
 	status=0
-	"${runner[@]}" -vet=off -p 2 -run "$slow_tests" -timeout 20m $unit || status=$?
+	"${runner[@]}" -vet=off -p 2 -run "$slow_tests" -timeout 20m $core $library $commands $samples || status=$?
 	"${runner[@]}" -vet=off -p 2 -timeout 20m $slow_packages
 	exit $status
 	;;
@@ -77,8 +102,9 @@ compat)
 	"${runner[@]}" -vet=off -p 4 -parallel 4 -timeout 30m ./test/compat/...
 	;;
 race)
-	packages=$(without "./coordination/... $worker $programs" "$sequential")
-	# The detector's own memory would count in the test of resident memory, which "test" runs.
+	# The console's tests need a browser, and those of the dev command start servers and workers.
+	packages=$(without './coordination/... ./worker/... ./cmd/kesita/command ./cmd/provider/...' "$sequential ./worker/operator/console ./worker/dev")
+	# The detector's own memory would count in the test of resident memory, which "library" runs.
 	"${runner[@]}" -race -vet=off -p 2 -skip '^TestALargeValueNeedsAtMost' -timeout 20m $packages
 	;;
 failures)
@@ -123,10 +149,6 @@ deployments)
 	;;
 demos)
 	"${runner[@]}" -vet=off -p 2 -timeout 30m $demos
-	;;
-others)
-	packages=$(without ./... "$quick $containers $terraform $staging $deployments $processes $demos $slow_packages $analysis $separate")
-	"${runner[@]}" -vet=off -p 2 -timeout 30m $packages
 	;;
 newest)
 	export HARNESS_POSTGRES="${POSTGRES:-18}"

@@ -26,17 +26,10 @@ jobs:
         with: { fetch-depth: 0, persist-credentials: false }
       - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
         with: { go-version-file: go.mod }
-      - uses: hashicorp/setup-terraform@b9cd54a3c349d3f38e8881555d616ced269862dd # v3.1.2
-        with: { terraform_version: 1.11.4, terraform_wrapper: false }
-      # These machines have cgroup v2, on which make kubernetes cannot start its own cluster.
-      - name: Start a Kubernetes cluster with two untainted nodes
-        run: |
-          echo '{kind: Cluster, apiVersion: kind.x-k8s.io/v1alpha4, nodes: [{role: control-plane}, {role: worker}, {role: worker}]}' |
-            kind create cluster --config - --kubeconfig "$RUNNER_TEMP/kind.yaml" --wait 5m
-          echo "CHECK_KUBECONFIG=$RUNNER_TEMP/kind.yaml" >>"$GITHUB_ENV"
-          echo 'CHECK_LOAD=kind load image-archive' >>"$GITHUB_ENV"
       - if: ${{ github.event_name == 'push' || github.event_name == 'pull_request' }}
-        run: sudo --preserve-env=PATH,CHECK_KUBECONFIG,CHECK_LOAD .ci/run
+        run: sudo --preserve-env=PATH .ci/run
+      - if: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}
+        uses: ./.github/actions/cluster
       - if: ${{ github.event_name == 'schedule' || github.event_name == 'workflow_dispatch' }}
         run: sudo --preserve-env=PATH,CHECK_KUBECONFIG,CHECK_LOAD make check
       - if: ${{ always() }}
