@@ -183,7 +183,7 @@ linters:
             - github.com/cenkalti/backoff/v5
             - github.com/google/uuid
             - github.com/jackc/pgx/v5 # its writes are fenced
-            - github.com/openai/openai-go/v3 # is given the worker's client, and does not retry
+            - github.com/tidwall/gjson
             - gocloud.dev/blob
             - gocloud.dev/gcerrors
             - golang.org/x/text

@@ -22,9 +22,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/openai/openai-go/v3"
-	"github.com/openai/openai-go/v3/option"
-
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/worker/product/internal/wire"
 	"github.com/kesita/platform/worker/product/summarise"
@@ -42,18 +39,17 @@ var errRenamedLimit = errors.New("the provider wants max_completion_tokens")
 
 // Client calls one model. It is safe for concurrent use.
 type Client struct {
-	completions openai.ChatCompletionService
-	settings    Settings
-	turns       chan struct{} // holds one element for each open request
+	transport *http.Client
+	settings  Settings
+	turns     chan struct{} // holds one element for each open request
 	// renamedLimit is set once the provider has refused max_tokens, as OpenAI's reasoning models do. The newer name cannot be the first
 	// choice, because Ollama ignores it and older versions of Azure's API refuse it.
 	renamedLimit atomic.Bool
 }
 
-// New returns a client that sends through transport. It reads no OPENAI_ variable of the environment. Validate the settings first.
+// New returns a client that sends through transport. Validate the settings first.
 func New(transport *http.Client, settings Settings) *Client {
-	options := append(settings.endpoint(), option.WithHTTPClient(wire.Direct(transport)), option.WithMaxRetries(0))
-	return &Client{completions: openai.NewChatCompletionService(options...), settings: settings, turns: make(chan struct{}, settings.Concurrency)}
+	return &Client{transport: wire.Direct(transport), settings: settings, turns: make(chan struct{}, settings.Concurrency)}
 }
 
 func (s Settings) instruction(request summarise.Request) string {
@@ -108,42 +104,39 @@ func (c *Client) exchange(ctx context.Context, request summarise.Request, rename
 	if err := request.BeforeSend(ctx); err != nil {
 		return summarise.Receipt{}, err
 	}
-	sent := c.settings.measure(request)
-	params := openai.ChatCompletionNewParams{
-		Model:    c.settings.Model,
-		Messages: []openai.ChatCompletionMessageParamUnion{openai.SystemMessage(c.settings.instruction(request)), openai.UserMessage(request.Text)},
-	}
-	if renamedLimit {
-		params.MaxCompletionTokens = openai.Int(int64(sent.answer))
-	} else {
-		params.MaxTokens = openai.Int(int64(sent.answer))
-	}
 	ctx, cancel := c.bound(ctx)
 	defer cancel()
 	var track wire.Tracker
-	var response *http.Response
-	var body limitedBody
-	completion, err := c.completions.New(track.Follow(ctx), params, option.WithMiddleware(func(r *http.Request, next option.MiddlewareNext) (_ *http.Response, err error) {
-		if response, err = next(r); err == nil {
-			body.ReadCloser, response.Body = response.Body, &body
-		}
-		return response, err
-	}))
+	post, err := c.settings.newRequest(track.Follow(ctx), request, renamedLimit)
+	if err != nil {
+		return summarise.Receipt{}, lost(ctx, false)
+	}
+	response, err := c.transport.Do(post)
 	switch {
 	case pgerr.Infrastructure(err): // from the transport's lease check
 		return summarise.Receipt{}, err
-	case response != nil && !renamedLimit && wantsRenamedLimit(response, body.seen):
-		return summarise.Receipt{}, errRenamedLimit
-	case response != nil && response.StatusCode != http.StatusOK:
-		return summarise.Receipt{}, c.judgeStatus(response, body.seen, request)
-	case body.tooLong():
-		return summarise.Receipt{}, useless(summarise.TooLong)
-	case err != nil && !body.complete:
+	case err != nil:
 		return summarise.Receipt{}, lost(ctx, !track.NeverLeft())
-	case err != nil || completion == nil:
+	}
+	defer func() { _ = response.Body.Close() }() // only read
+	body, err := io.ReadAll(io.LimitReader(response.Body, responseBytes+1))
+	switch {
+	case pgerr.Infrastructure(err):
+		return summarise.Receipt{}, err
+	case !renamedLimit && wantsRenamedLimit(response, body):
+		return summarise.Receipt{}, errRenamedLimit
+	case response.StatusCode != http.StatusOK:
+		return summarise.Receipt{}, c.judgeStatus(response, body, request)
+	case len(body) > responseBytes:
+		return summarise.Receipt{}, useless(summarise.TooLong)
+	case err != nil:
+		return summarise.Receipt{}, lost(ctx, true)
+	}
+	answer, ok := readCompletion(response.Header, body)
+	if !ok {
 		return summarise.Receipt{}, useless(summarise.Unreadable)
 	}
-	return c.judgeCompletion(completion, request)
+	return c.judgeCompletion(answer, request)
 }
 
 // bound returns the context of one request. It ends after Settings.Timeout, at ctx's deadline, or Settings.Grace after ctx was cancelled.
@@ -158,23 +151,4 @@ func (c *Client) bound(ctx context.Context) (context.Context, context.CancelFunc
 		}
 	})
 	return bounded, func() { stop(); cancel() }
-}
-
-// limitedBody is the body of an answer. It keeps what was read, and refuses to read more than responseBytes.
-type limitedBody struct {
-	io.ReadCloser
-	seen     []byte
-	complete bool
-}
-
-func (b *limitedBody) tooLong() bool { return len(b.seen) > responseBytes }
-
-// Read implements io.Reader.
-func (b *limitedBody) Read(p []byte) (int, error) {
-	n, err := b.ReadCloser.Read(p)
-	b.seen, b.complete = append(b.seen, p[:n]...), errors.Is(err, io.EOF)
-	if b.tooLong() {
-		return n, errors.New("the answer is too long")
-	}
-	return n, err
 }

@@ -115,7 +115,7 @@ func TestEachAnswerIsJudgedAfterOneRequest(t *testing.T) {
 			require.NotEmpty(t, failed.Reason.Advice())
 			require.Equal(t, c.kind == unknown, failed.MayHaveActed) //nolint:errorlint // the table's own value
 			require.Equal(t, c.kind == busy, failed.Pause > 0)       //nolint:errorlint // the table's own value
-			require.Len(t, server.Requests(), 1, "the library's own retries are off")
+			require.Len(t, server.Requests(), 1, "only the caller sends again")
 		})
 	}
 }

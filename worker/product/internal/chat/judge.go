@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/openai/openai-go/v3"
-
 	"github.com/kesita/platform/worker/product/internal/parts"
 	"github.com/kesita/platform/worker/product/internal/wire"
 	"github.com/kesita/platform/worker/product/summarise"
@@ -47,28 +45,28 @@ func lost(ctx context.Context, sent bool) *summarise.Error {
 }
 
 // judgeCompletion returns the summary in an answer, provided that the model has read the whole text and finished its answer.
-func (c *Client) judgeCompletion(completion *openai.ChatCompletion, request summarise.Request) (summarise.Receipt, error) {
-	if len(completion.Choices) == 0 {
+func (c *Client) judgeCompletion(answer completion, request summarise.Request) (summarise.Receipt, error) {
+	if !answer.hasChoice {
 		return summarise.Receipt{}, useless(summarise.Incomplete)
 	}
-	choice, sent, read := completion.Choices[0], c.settings.measure(request), int(completion.Usage.PromptTokens)
-	summary := withoutReasoning(choice.Message.Content, request.Text)
+	sent, read := c.settings.measure(request), answer.promptTokens
+	summary := withoutReasoning(answer.content, request.Text)
 	switch {
-	case choice.Message.Refusal != "":
+	case answer.refusal != "":
 		return summarise.Receipt{}, refused(summarise.ModelRefused)
-	case choice.FinishReason == "content_filter":
+	case answer.finishReason == "content_filter":
 		return summarise.Receipt{}, refused(summarise.ContentFiltered)
-	case shortened(completion, request.Text):
+	case shortened(answer, request.Text):
 		return summarise.Receipt{}, orSmaller(useless(summarise.Shortened), sent.textWithin(read))
-	case choice.FinishReason == "length" && read >= minCounted && int(completion.Usage.CompletionTokens) < sent.answer:
+	case answer.finishReason == "length" && read >= minCounted && answer.completionTokens < sent.answer:
 		// The answer ended before its limit, so the text has left too little of the server's context.
 		return summarise.Receipt{}, orSmaller(useless(summarise.Truncated), sent.lessText())
-	case choice.FinishReason == "length":
+	case answer.finishReason == "length":
 		return summarise.Receipt{}, useless(summarise.Truncated)
-	case choice.FinishReason != "stop", summary == "", strings.ContainsRune(summary, 0):
+	case answer.finishReason != "stop", summary == "", strings.ContainsRune(summary, 0):
 		return summarise.Receipt{}, useless(summarise.Incomplete)
 	}
-	return summarise.Receipt{ID: label(completion.ID), Model: label(completion.Model, c.settings.Model), Summary: strings.ToValidUTF8(summary, "\uFFFD")}, nil
+	return summarise.Receipt{ID: label(answer.id), Model: label(answer.model, c.settings.Model), Summary: strings.ToValidUTF8(summary, "\uFFFD")}, nil
 }
 
 // minCounted is the least number of tokens that is taken for the count of a whole request. No server has so small a context, so a lower
@@ -77,8 +75,8 @@ const minCounted = 128
 
 // shortened reports whether the server has read less than it was sent. Ollama cuts a request down to its context, or to half of it, and
 // only the number of tokens that it reports shows that.
-func shortened(completion *openai.ChatCompletion, text string) bool {
-	read := int(completion.Usage.PromptTokens)
+func shortened(answer completion, text string) bool {
+	read := answer.promptTokens
 	if read < minCounted {
 		return false
 	}
@@ -89,8 +87,7 @@ func shortened(completion *openai.ChatCompletion, text string) bool {
 	// or take the few that Ollama keeps apart. Other servers refuse instead of cutting, so they are exempt if they say who they are.
 	const smallestContext = 1024
 	size := 1 << (bits.Len(uint(read+1)) - 1)
-	fingerprint := completion.SystemFingerprint //nolint:staticcheck // deprecated by OpenAI, but it is how Ollama names itself
-	return size >= smallestContext && read <= size+2 && read < parts.Tokens(text) && (fingerprint == "fp_ollama" || fingerprint == "")
+	return size >= smallestContext && read <= size+2 && read < parts.Tokens(text) && (answer.fingerprint == "fp_ollama" || answer.fingerprint == "")
 }
 
 // label returns the first value that can be stored. A summary that was paid for is not discarded for want of an identifier.

@@ -180,3 +180,33 @@ func TestASummaryMayQuoteTheMarksOfReasoningFromItsText(t *testing.T) {
 		require.Equal(t, want, receipt.Summary, answer)
 	}
 }
+
+// An answer may have been paid for, so a field of another type than OpenAI's does not discard it.
+func TestAnswer_MayHaveFieldsOfOtherTypes(t *testing.T) {
+	t.Parallel()
+	const choices = `"choices":[{"message":{"content":"Pilots board.","refusal":null},"finish_reason":"stop"}]`
+	answer := func(fields string) chat.Settings {
+		return settings(chattest.Start(t, chattest.InTurn(chattest.Raw(200, "{"+fields+","+choices+"}"))).URL)
+	}
+	receipt, err := ask(t, answer(`"id":17,"model":null,"created":"today","usage":[]`), longRequest())
+	require.NoError(t, err)
+	require.Equal(t, summarise.Receipt{ID: "17", Model: chattest.Model, Summary: "Pilots board."}, receipt)
+
+	for _, read := range []string{`700.0`, `"700"`} {
+		failed := failure(t, answer(`"usage":{"prompt_tokens":`+read+`}`), longRequest())
+		require.Equal(t, summarise.Shortened, failed.Reason, read)
+	}
+}
+
+func TestAnswer_NeedsAMediaTypeOfJSON(t *testing.T) {
+	t.Parallel()
+	const body = `{"choices":[{"message":{"content":"Pilots board."},"finish_reason":"stop"}]}`
+	answer := func(mediaType string) chat.Settings {
+		return settings(chattest.Start(t, chattest.InTurn(chattest.Raw(200, body, "Content-Type: "+mediaType))).URL)
+	}
+	for _, mediaType := range []string{"application/json; charset=utf-8", "Application/JSON", "application/vnd.gateway+json"} {
+		_, err := ask(t, answer(mediaType), request())
+		require.NoError(t, err, mediaType)
+	}
+	require.Equal(t, summarise.Unreadable, failure(t, answer("text/html"), request()).Reason)
+}

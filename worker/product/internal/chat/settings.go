@@ -3,11 +3,8 @@ package chat
 import (
 	"errors"
 	"fmt"
-	"net/url"
 	"strings"
 	"time"
-
-	"github.com/openai/openai-go/v3/option"
 
 	"github.com/kesita/platform/worker/product/contract"
 	"github.com/kesita/platform/worker/product/summarise"
@@ -54,28 +51,4 @@ func (s Settings) Validate() error {
 		faults = append(faults, fmt.Errorf("PROVIDER_PROMPT leaves fewer than %d tokens of PROVIDER_CONTEXT_TOKENS for the document", leastRoom))
 	}
 	return errors.Join(faults...)
-}
-
-// endpoint returns the options that say where requests go and how they are authorised.
-func (s Settings) endpoint() []option.RequestOption {
-	address, err := url.Parse(s.URL)
-	if err != nil {
-		return nil // the worker's settings refuse it, and the library sends nothing without a base URL
-	}
-	path := strings.TrimSuffix(strings.TrimRight(address.Path, "/"), "/chat/completions")
-	switch {
-	case s.APIVersion != "" && (path == "" || path == "/openai"):
-		path = "/openai/deployments/" + s.Model
-	case path == "":
-		path = "/v1"
-	}
-	base := url.URL{Scheme: address.Scheme, User: address.User, Host: address.Host, Path: path + "/"}
-	options := []option.RequestOption{option.WithBaseURL(base.String())}
-	switch {
-	case s.APIVersion != "":
-		options = append(options, option.WithQuery("api-version", s.APIVersion), option.WithHeader("Api-Key", s.Key))
-	case s.Key != "":
-		options = append(options, option.WithAPIKey(s.Key))
-	}
-	return options
 }
