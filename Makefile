@@ -8,7 +8,7 @@ MAKEFLAGS += --no-print-directory
 TOOL := go tool -modfile=test/tools/go.mod
 STAGE := bash test/stage.sh
 # Not `go run`, because a signal must reach the program itself, which then stops everything that it started.
-SCENARIO := go build -o bin/scenario ./test/scenario && exec bin/scenario
+SCENARIO := bash test/scenario/build.sh full bin/scenario && exec bin/scenario
 # The value of a variable if it was written after `make`, and nothing if it was only exported.
 given = $(and $(filter command line,$(origin $(1))),$($(1)))
 
@@ -20,8 +20,8 @@ help: ## print this list
 
 .PHONY: demo
 demo: ## process real documents while one worker is killed and another is frozen, then deploy changed code (DOCS=dir, TIMING=production, KEEP=1, LOGS=dir)
-	@test -e bin/scenario || echo 'Compiling; the first time takes a minute or two.' >&2
-	@$(SCENARIO) demo $(if $(DOCS),--docs "$$DOCS") $(if $(TIMING),--timing "$$TIMING") $(if $(KEEP),--keep) $(if $(LOGS),--logs "$$LOGS")
+	@bash test/scenario/build.sh demo bin/demo
+	@exec bin/demo demo $(if $(DOCS),--docs "$$DOCS") $(if $(TIMING),--timing "$$TIMING") $(if $(KEEP),--keep) $(if $(LOGS),--logs "$$LOGS")
 
 .PHONY: up
 up: ## start the demo's services in containers, from environments/local, and leave them running (DOCS=dir, TIMING=production)

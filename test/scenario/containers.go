@@ -1,3 +1,5 @@
+//go:build !kesita_demo
+
 package main
 
 import (

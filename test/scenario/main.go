@@ -1,6 +1,8 @@
 // Scenario shows what the platform is for: documents are worked on, one worker is killed and one frozen in the middle of
 // it, and their peers finish the work. It runs the platform as processes of this machine (demo) or in containers (up, down),
 // and judges what happened by the rules of package evidence. The demo then deploys changed code to a third service.
+//
+// The build tag kesita_demo leaves out what the demo does not use; see README.md.
 package main
 
 import (
@@ -15,7 +17,6 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/kesita/platform/cmd/kesita/command"
 	"github.com/kesita/platform/cmd/provider/server"
 	"github.com/kesita/platform/coordination"
 	"github.com/kesita/platform/internal/supervise"
@@ -36,13 +37,6 @@ var (
 	errBroken = errors.New("not every rule held")
 	errUsage  = errors.New("wrong use")
 )
-
-type line struct {
-	Demo  demoCommand  `cmd:"" help:"Run the scenario with processes of this machine, and leave nothing."`
-	Up    upCommand    `cmd:"" help:"Run it in containers, which Terraform makes of environments/local. They stay up."`
-	Image imageCommand `cmd:"" help:"Build the images, and give them to the engine with the tag dev."`
-	Down  downCommand  `cmd:"" help:"Remove everything that up made, but the images."`
-}
 
 func main() { os.Exit(run(os.Args[1:], os.Stdout, os.Stderr)) }
 
@@ -107,7 +101,7 @@ func play(args []string, stdout, stderr io.Writer) (code int, played bool) {
 		defer stop()
 		return server.Main(ctx, args[1:], stdout, stderr), true
 	case "kesita":
-		return command.Main(ctx, args[1:], os.Environ(), os.Stdin, stdout, stderr), true
+		return kesita(ctx, args[1:], stdout, stderr), true
 	}
 	return 0, false
 }

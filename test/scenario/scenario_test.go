@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,26 +23,35 @@ import (
 	"github.com/kesita/platform/test/harness/sequence"
 )
 
-// TestMain makes this test binary the program itself, with all its roles.
+// program is the path of the program; TestMain builds it as make demo does.
+//
+//policy:allow the tests of this package share one build
+var program string
+
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-test.") {
-		main()
+	folder, err := os.MkdirTemp("", "scenario-")
+	if err != nil {
+		panic(err)
 	}
-	os.Exit(m.Run())
+	program = filepath.Join(folder, "demo")
+	if out, err := exec.Command("bash", "build.sh", "demo", program).CombinedOutput(); err != nil {
+		panic(fmt.Sprintf("%v: %s", err, out))
+	}
+	code := m.Run()
+	_ = os.RemoveAll(folder) // a temporary folder
+	os.Exit(code)
 }
 
 // demo runs the program with a temporary folder of its own, and returns what it left there.
 func demo(t *testing.T, args ...string) (code int, out string, left []string) {
 	t.Helper()
-	self, err := os.Executable()
-	require.NoError(t, err)
 	temporary, err := os.MkdirTemp("", "scenario-") // not t.TempDir: the account that runs PostgreSQL for root must reach it
 	require.NoError(t, err)
 	require.NoError(t, os.Chmod(temporary, 0o755))
 	t.Cleanup(func() { _ = os.RemoveAll(temporary) })
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
-	process := exec.CommandContext(ctx, self, append([]string{"demo"}, args...)...)
+	process := exec.CommandContext(ctx, program, append([]string{"demo"}, args...)...)
 	process.Env = append(os.Environ(), "TMPDIR="+temporary)
 	said, err := process.CombinedOutput()
 	if _, exited := errors.AsType[*exec.ExitError](err); !exited {

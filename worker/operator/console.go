@@ -17,7 +17,6 @@ import (
 	"github.com/kesita/platform/worker/app"
 	"github.com/kesita/platform/worker/internal/provision"
 	"github.com/kesita/platform/worker/metrics"
-	"github.com/kesita/platform/worker/metrics/otlp"
 	"github.com/kesita/platform/worker/operator/console"
 )
 
@@ -63,7 +62,7 @@ func (c consoleCommand) Run(ctx context.Context, s *Session) error {
 		return err
 	}
 	defer pages.Close()
-	_, stop, err := otlp.Export(ctx, metrics.Source{
+	stop, err := export(ctx, metrics.Source{
 		Name: "kesita-console", Version: app.ReadBuild().Version, Metrics: pages, Timing: timing.Production(),
 		Failed: func(err error) { _, _ = fmt.Fprintln(s.Stderr, "export metrics:", err) },
 	})

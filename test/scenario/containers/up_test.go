@@ -23,7 +23,7 @@ const root = "../../.."
 func builder(t *testing.T, name, state string) func(ctx context.Context, verb string, args ...string) (out string, err error) {
 	t.Helper()
 	program := filepath.Join(t.TempDir(), "scenario")
-	out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, "..").CombinedOutput()
+	out, err := exec.Command("bash", "../build.sh", "full", program).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return func(ctx context.Context, verb string, args ...string) (string, error) {
 		command := exec.CommandContext(ctx, program, append([]string{verb, "--name", name, "--state", state}, args...)...)

@@ -28,7 +28,7 @@ const (
 	poll     = 20 * time.Millisecond
 )
 
-// program is the path of the program; TestMain builds it.
+// program is the path of the program; TestMain builds it as make demo does.
 //
 //policy:allow the tests of this package share one build
 var program string
@@ -39,7 +39,7 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	program = filepath.Join(folder, "scenario")
-	if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, "..").CombinedOutput(); err != nil {
+	if out, err := exec.Command("bash", "../build.sh", "demo", program).CombinedOutput(); err != nil {
 		panic(fmt.Sprintf("%v: %s", err, out))
 	}
 	if err := os.WriteFile(filepath.Join(folder, "browser"), []byte("#!/bin/sh\necho \"$1\" >>\"$0.opened\"\n"), 0o700); err != nil {

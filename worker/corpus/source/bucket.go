@@ -11,7 +11,6 @@ import (
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/policy"
 	"gocloud.dev/blob"
-	"gocloud.dev/blob/azureblob"
 	"gocloud.dev/blob/memblob"
 	"gocloud.dev/gcerrors"
 
@@ -22,9 +21,7 @@ import (
 // AZURE_STORAGE_ variables or the workload's identity) and mem. Another cloud's driver is one line more.
 func Buckets() *blob.URLMux {
 	mux := new(blob.URLMux)
-	mux.RegisterBucket(azureblob.Scheme, &azureblob.URLOpener{
-		MakeClient: azureblob.NewDefaultClient, ServiceURLOptions: *azureblob.NewDefaultServiceURLOptions(),
-	})
+	registerAzure(mux)
 	mux.RegisterBucket(memblob.Scheme, &memblob.URLOpener{})
 	return mux
 }
