@@ -55,7 +55,7 @@ func requireComplete(t *testing.T, tree compat.Tree, s *session) {
 		want = append(want, row[1]+" is a ")
 	}
 	for _, row := range regexp.MustCompile("(?m)^\\| `(/[\\w/]*)").FindAllStringSubmatch(tree.Read(t, "docs/console.md")+tree.Read(t, "docs/configuration.md"), -1) {
-		want = append(want, "GET "+row[1]+": answers 200")
+		want = append(want, "GET "+strings.Replace(row[1], "SERVICE", product, 1)+": answers 200")
 	}
 	require.Empty(t, slices.DeleteFunc(want, func(part string) bool { return strings.Contains(facts, part) }), "extend the session")
 }

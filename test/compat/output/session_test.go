@@ -31,12 +31,15 @@ type session struct {
 	programs installation.Programs
 	filled   installation.Filled
 	// release says that the programs are a release's. An unexpected status is then a mistake in the session, not a break.
-	release    bool
+	release bool
+	// versioned says that the programs have `kesita versions`. That release also brought forks, schedules, failures and two routes.
+	versioned  bool
 	transcript strings.Builder
 }
 
 func runSession(t *testing.T, tree compat.Tree, release bool) *session {
 	s := &session{Record: output.Record{}, t: t, programs: installation.Build(t, tree), release: release}
+	s.versioned = s.programs.Has(t, "versions")
 	s.Installation = installation.New(t, tree, s.programs)
 	s.Command("kesita migrate", s.Migrated)
 	s.filled = s.Fill(s.programs)
@@ -50,6 +53,9 @@ func runSession(t *testing.T, tree compat.Tree, release bool) *session {
 		s.retryJob()
 		s.adopt()
 		s.forTenant("task list", "--state", "done", "--limit", "1")
+	}
+	if s.versioned {
+		s.runAndFork()
 	}
 	s.serve(workers)
 	workers.Stop()
@@ -82,6 +88,13 @@ func (s *session) forTenant(name string, args ...string) string {
 	return s.run(name, append([]string{"--tenant", tenant}, args...)...)
 }
 
+// shows requires that a release's output has a part, because an empty list or a null would leave its keys unchecked.
+func (s *session) shows(part, printed string) {
+	if s.release {
+		assert.Contains(s.t, printed, part)
+	}
+}
+
 func (s *session) operate() {
 	f := s.filled
 	s.run("version")
@@ -103,6 +116,9 @@ func (s *session) operate() {
 	s.run("workflows list")
 	s.run("workflows list (a page)", "--limit", "1", "--state", "succeeded", "--queue", "product-run", "--name", "product.run", "--newer", "24h")
 	s.run("workflows (list is implied)")
+	if s.versioned {
+		s.shows(`"oldest": "`, s.run("versions"))
+	}
 	s.run("quarantine list")
 	s.run("quarantine show", f.Quarantined.Task.Workflow)
 	s.run("quarantine grant", f.Interrupted.Task.Workflow)
@@ -178,6 +194,11 @@ func (s *session) fail(file string) {
 	require.Error(s.t, s.Finish(product, task.Workflow))
 	s.Exec(product, `alter table product.revision drop constraint planted`)
 	s.run("explain (failed)", task.Workflow)
+	if s.versioned {
+		s.shows(task.Workflow, s.run("workflows failures", "--within", "1h", "--limit", "5"))
+		s.shows("planted", s.run("workflows show (failed)", task.Workflow))
+		s.run("workflows show", "--from", "1", "--limit", "2", s.filled.Finished.Task.Workflow)
+	}
 	s.run("workflows retry", "--yes", task.Workflow)
 }
 
@@ -200,6 +221,23 @@ func (s *session) retryJob() {
 	require.Len(s.t, added.Jobs, 1)
 	_ = s.Finish(installation.Corpus, added.Jobs[0].Workflow) // only its end matters
 	s.run("corpus retry", added.Jobs[0].ID)
+}
+
+// runAndFork runs a schedule by hand, and forks that run. The retention finds nothing to delete, so it may run twice.
+func (s *session) runAndFork() {
+	const schedule, fork = "product.retention", "forked-by-hand"
+	var started struct {
+		Workflow string `json:"workflow_id"`
+	}
+	s.exits(64, "schedules run (without consent)", schedule)
+	require.NoError(s.t, json.Unmarshal([]byte(s.run("schedules run", "--yes", schedule)), &started))
+	require.NoError(s.t, s.Finish(product, started.Workflow))
+	s.shows(started.Workflow, s.run("schedules list"))
+	s.run("schedules (list is implied)")
+	s.exits(64, "workflows fork (without consent)", "--step", "0", started.Workflow)
+	s.run("workflows fork", "--yes", "--step", "0", "--id", fork, "--deadline", "1h", started.Workflow)
+	require.NoError(s.t, s.Finish(product, fork))
+	s.run("workflows show (a fork)", fork)
 }
 
 func (s *session) adopt() {
@@ -248,6 +286,13 @@ func (s *session) serve(workers installation.Workers) {
 		return err == nil && !strings.Contains(string(text), `kesita_database_up{service="product"} 0`) && !strings.Contains(string(text), `kesita_database_up{service="corpus"} 0`)
 	})
 	s.get(site, http.StatusOK, "/metrics", "/", "/workflows?state=waiting", "/workflow?id="+s.filled.Quarantined.Job.Workflow, "/recovery")
+	if s.versioned {
+		s.get(site, http.StatusOK, "/scaling/"+product)
+		s.get(site, http.StatusNotFound, "/scaling/unknown")
+		s.get(anonymous, http.StatusUnauthorized, "/scaling/"+product)
+		s.get(anonymous, http.StatusOK, "/health/pause") // it takes five seconds, so only one worker is asked too
+		s.get(output.Site{Name: product, URL: workers.Product.URL()}, http.StatusOK, "/health/pause")
+	}
 	_, page, err := installation.Request(s.t, http.MethodGet, site.URL, site.Header, "")
 	require.NoError(s.t, err)
 	s.Note("console", "shows CONSOLE_NAME: %t", strings.Contains(string(page), name))
