@@ -175,7 +175,7 @@ func TestTheProcessOfARevokedExecutorEndsByItself(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, fixture.Copy(t))
 	rt, err := coordination.Open(t.Context(), coordination.Config{
-		Application: fixture.Application, Version: fixture.Version, DatabaseURL: p.WorkerURL, Timing: fixture.Timing(), Environ: []string{"KESITA_DRAIN_TIME=0s"},
+		Application: fixture.Application, Version: fixture.Version, DatabaseURL: p.WorkerURL, Timing: fixture.ShortPolls(), Environ: []string{"KESITA_DRAIN_TIME=0s"},
 		Queues: []coordination.Queue{{Name: "orders", Concurrency: 2}},
 		Exit:   func(int) {},
 	})

@@ -13,7 +13,6 @@ import (
 
 	"github.com/kesita/platform/coordination"
 	"github.com/kesita/platform/coordination/journal"
-	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/coordination/workflow"
 
 	"github.com/kesita/platform/test/harness/fixture"
@@ -34,10 +33,8 @@ const queue = "orders"
 func TestAHistoryTellsStatesClaimsAndCheckpoints(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
-	pace := timing.Production() // a short lease would end the whole test binary on a busy machine
-	pace.QueuePoll = fixture.Timing().QueuePoll
 	rt, err := coordination.Open(t.Context(), coordination.Config{
-		Application: fixture.Application, Version: fixture.Version, DatabaseURL: d.WorkerURL, Timing: pace,
+		Application: fixture.Application, Version: fixture.Version, DatabaseURL: d.WorkerURL, Timing: fixture.ShortPolls(),
 		Environ: []string{},
 		Queues:  []coordination.Queue{{Name: queue, Concurrency: 2}},
 	})

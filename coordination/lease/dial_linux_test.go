@@ -20,13 +20,13 @@ func TestEachConnectionIsBoundedAgainstASilentPeer(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	id := d.Executor(t, time.Hour.Milliseconds())
-	config, err := lease.Identity{ExecutorID: id, Timing: fixture.Timing()}.PoolConfig(d.WorkerURL, 1)
+	config, err := lease.Identity{ExecutorID: id, Timing: fixture.ShortPolls()}.PoolConfig(d.WorkerURL, 1)
 	require.NoError(t, err)
 	conn, err := pgx.ConnectConfig(t.Context(), config.ConnConfig)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close(t.Context()) })
 
-	limit := fixture.Timing().SilentPeer
+	limit := fixture.ShortPolls().SilentPeer
 	options := options(t, conn.PgConn().Conn())
 	require.EqualValues(t, limit.Milliseconds(), options("TCP_USER_TIMEOUT", unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT))
 	require.Equal(t, 1, options("SO_KEEPALIVE", unix.SOL_SOCKET, unix.SO_KEEPALIVE))

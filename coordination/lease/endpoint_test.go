@@ -104,7 +104,7 @@ func TestCheckTransport(t *testing.T) {
 func TestOpenRefusesAForeignEndpointBeforeItConnects(t *testing.T) {
 	t.Parallel()
 	control := parse(t, "postgres://u@127.0.0.1:1/shop?sslmode=disable")
-	id := lease.Identity{ExecutorID: uuid.New(), Timing: fixture.Timing()}
+	id := lease.Identity{ExecutorID: uuid.New(), Timing: fixture.ShortPolls()}
 	for url, want := range map[string]error{
 		"postgres://u@127.0.0.1:2/shop?sslmode=disable":       lease.ErrEndpoint,
 		"postgres://u@localhost:1/shop?sslmode=disable":       lease.ErrEndpoint,

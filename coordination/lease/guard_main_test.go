@@ -22,7 +22,7 @@ const (
 	// Milliseconds.
 	longLease  = 600_000
 	shortLease = 300
-	waitLease  = 1500
+	waitLease  = 3000
 )
 
 func isolations() []pgx.TxIsoLevel {

@@ -51,12 +51,11 @@ func TestLease(t *testing.T) {
 	}
 }
 
-// limits are a tenth of production's where a test waits for them, and generous where a busy machine must not be taken
-// for a fault: a renewal each second, attempts and checks of 2 s, a lease of 20 s.
+// limits are production's deadlines with a renewal every 2 s, because some tests wait for the loop. Validate would refuse an attempt
+// that is longer than the interval, but these tests have no watchdog that depends on it.
 func limits() timing.Timing {
-	l, production := fixture.Timing(), timing.Production()
-	l.Lease, l.RenewAttempt, l.LeaseCheck = 2*production.Renew, production.LeaseCheck, production.LeaseCheck
-	l.Statement, l.IdleInTransaction, l.Connect = production.Statement, production.IdleInTransaction, production.Connect
+	l := fixture.ShortPolls()
+	l.Renew = 2 * time.Second
 	return l
 }
 

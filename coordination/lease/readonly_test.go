@@ -20,7 +20,7 @@ func TestASessionOnAReadOnlyNodeIsReplaced(t *testing.T) {
 	control, err := pgx.ParseConfig(d.WorkerURL)
 	require.NoError(t, err)
 	id := d.Executor(t, time.Hour.Milliseconds())
-	pool, err := lease.OpenPool(t.Context(), control, lease.Identity{ExecutorID: id, Timing: fixture.Timing()}, d.WorkerURL, 1)
+	pool, err := lease.OpenPool(t.Context(), control, lease.Identity{ExecutorID: id, Timing: fixture.ShortPolls()}, d.WorkerURL, 1)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
 	h := acquire(t, d, d.WorkerURL)

@@ -97,7 +97,7 @@ func aSilentNetworkIsBoundedByTheAttempt(t *testing.T, d *fixture.Database) {
 			case err := <-done:
 				require.True(t, pgerr.Heals(err), "%s: %v", what, err)
 				waiting = false
-			default:
+			case <-time.After(poll):
 				asked := time.Now()
 				require.Equal(t, deadline, h.Deadline())
 				require.Less(t, time.Since(asked), limits().RenewAttempt/2, what)

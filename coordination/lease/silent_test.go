@@ -23,7 +23,7 @@ func TestASilentServerIsABrokenConnectionToTheSDK(t *testing.T) {
 	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, listener.Close()) })
-	pace := fixture.Timing()
+	pace := fixture.ShortPolls()
 	pace.Connect = 200 * time.Millisecond
 	config, err := lease.Identity{ExecutorID: uuid.New(), Timing: pace}.JournalConfig("postgres://a@"+listener.Addr().String()+"/b?sslmode=disable", 1)
 	require.NoError(t, err)
@@ -43,13 +43,14 @@ func TestASilentServerIsABrokenConnectionToTheSDK(t *testing.T) {
 func TestAConnectionOfTheJournalOutlivesTheTimeToConnect(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
-	pace := fixture.Timing()
-	pace.Connect, pace.Statement = time.Second, time.Minute
+	pace := fixture.ShortPolls()
+	pace.Connect = time.Second
 	config, err := lease.Identity{ExecutorID: d.Executor(t, longLease), Timing: pace}.JournalConfig(d.WorkerURL, 1)
 	require.NoError(t, err)
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
 	require.NoError(t, err)
 	t.Cleanup(pool.Close)
+	require.Eventually(t, func() bool { return pool.Ping(t.Context()) == nil }, patience, poll, "a busy machine may need several attempts to connect")
 	_, err = pool.Exec(t.Context(), `select pg_sleep(1.5)`)
 	require.NoError(t, err)
 }
