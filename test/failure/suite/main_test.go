@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/coordination/timing"
@@ -28,20 +29,34 @@ func TestMain(m *testing.M) {
 	os.Exit(harness.Main(m))
 }
 
-// factor of production's timing, where a test does not need production's own: as slow as the test that does allows, because a busy
-// machine must keep it.
-const factor = 0.3
+// factor scales the timing of the tests that outlast the budget of a stalled queue, or several leases. In production's timing they
+// would take up to four minutes. TIMING scales all deadlines together, so the factor is as large as the length of the suite allows.
+const factor = 0.4
 
 // pace is that timing.
 func pace() timing.Timing { return timing.Production().Scale(factor) }
 
-// environment is what a worker needs in that pace.
+// scaled is what a worker needs in that timing.
+func scaled(d *fixture.Database, more ...string) []string {
+	return environment(d, append([]string{fmt.Sprint("TIMING=", factor)}, more...)...)
+}
+
+// environment is what a worker needs in production's timing, in which a busy machine does not end it.
 func environment(d *fixture.Database, more ...string) []string {
-	environ := harness.Environment(d, append([]string{fmt.Sprint("TIMING=", factor)}, more...)...)
+	environ := harness.Environment(d, append([]string{"TIMING=production"}, more...)...)
 	if early() {
 		environ = slices.DeleteFunc(environ, func(entry string) bool { return strings.HasPrefix(entry, "EARLY_TAKEOVER=") })
 	}
 	return environ
+}
+
+// endLease ends the lease of a worker that has exited, for a test of what a takeover does and not of when it comes. With the early
+// takeover it does nothing, because the peers must notice the loss themselves.
+func endLease(t *testing.T, d *fixture.Database, executor string) {
+	t.Helper()
+	if !early() {
+		d.Expire(t, uuid.MustParse(executor))
+	}
 }
 
 // early reports whether the workers keep their default, the early takeover.
@@ -55,9 +70,6 @@ func takeovers(workers []*harness.Worker) int {
 	}
 	return n
 }
-
-// production is what a worker needs in production's.
-func production(d *fixture.Database) []string { return environment(d, "TIMING=production") }
 
 // count is how many lines of an operation with a reason the workers wrote together.
 func count(workers []*harness.Worker, operation, reason string) int {

@@ -39,6 +39,7 @@ func metadataIsKept(t *testing.T) {
 		from dbos.workflow_status w where workflow_uuid in ('direct', 'queued', 'parent/child')`
 	before := o.Text(t, kept)
 	first.Kill(t)
+	endLease(t, d, lost)
 	second := harness.Start(t, environment(d))
 	heir := second.AwaitReady(t)
 	o.Await(t, "3", `select count(*) from dbos.workflow_status where executor_id = $1 and status = 'PENDING' and workflow_uuid in ('direct', 'queued', 'parent/child')`, heir)
@@ -70,6 +71,7 @@ func massRecovery(t *testing.T) {
 	first.Kill(t)
 	o.Exec(t, `update dbos.workflow_status set queue_name = 'orders', status = 'PENDING', executor_id = $1, recovery_attempts = 1,
 		started_at_epoch_ms = extract(epoch from now()) * 1000 where workflow_uuid like 'mass%'`, lost)
+	endLease(t, d, lost)
 	var workers []*harness.Worker
 	for range 2 {
 		workers = append(workers, harness.Start(t, environment(d, "QUEUE_CONCURRENCY=4")))

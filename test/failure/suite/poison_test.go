@@ -21,6 +21,7 @@ func TestAPoisonWorkflowCostsFourProcessesAndTheSurvivorWorksOn(t *testing.T) {
 		w := harness.Start(t, environment(d))
 		workers = append(workers, w)
 		require.Equal(t, -1, w.ExitCode(t), "killed")
+		endLease(t, d, o.Holder(t, "poison"))
 	}
 	survivor := harness.Start(t, environment(d))
 	workers = append(workers, survivor)

@@ -18,7 +18,7 @@ func TestDelayedRenewalsKeepTheLeaseAndMissingOnesEndTheWorker(t *testing.T) {
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)
 	network, through := harness.Between(t, d.WorkerURL)
-	first := harness.Start(t, environment(d, "DATABASE_URL="+through))
+	first := harness.Start(t, scaled(d, "DATABASE_URL="+through))
 	lost := first.AwaitReady(t)
 	peer := harness.Start(t, environment(d))
 	heir := peer.AwaitReady(t)

@@ -52,6 +52,7 @@ func oneScannerTakesOver(t *testing.T) {
 		p.AwaitReady(t)
 	}
 	first.Kill(t)
+	endLease(t, d, lost)
 	for _, id := range ids {
 		o.Open(t, id)
 	}
@@ -80,6 +81,7 @@ func scannerIsKilled(t *testing.T) {
 	second := harness.Start(t, environment(d))
 	scanner := second.AwaitReady(t)
 	first.Kill(t)
+	endLease(t, d, lost)
 	o.Await(t, "true", `select exists (select from pg_stat_activity where wait_event_type = 'Lock' and application_name = 'kesita:' || $1::text
 		and query ~ 'recover_(executor|vanished)')`, scanner)
 	second.Kill(t)
@@ -110,6 +112,7 @@ func otherVersionIsRequeued(t *testing.T) {
 	o.Exec(t, `update dbos.workflow_status set queue_name = 'orders', application_version = 'kesita-shop-v2' where workflow_uuid in ('foreign', 'waiting')`)
 	o.Exec(t, `update dbos.workflow_status set status = 'PENDING', executor_id = $1, recovery_attempts = 1 where workflow_uuid = 'foreign'`, foreign)
 	first.Kill(t)
+	endLease(t, d, lost)
 	second := harness.Start(t, environment(d))
 	second.AwaitReady(t)
 	o.Open(t, "own")
@@ -136,6 +139,7 @@ func terminalStatesAndDeadlines(t *testing.T) {
 	before := o.Text(t, deadline)
 	require.NotEqual(t, "<nil>", before)
 	first.Kill(t)
+	endLease(t, d, lost)
 	o.Exec(t, `update dbos.workflow_status set status = 'CANCELLED', queue_name = null, started_at_epoch_ms = null where workflow_uuid = 'cancelled'`)
 	second := harness.Start(t, environment(d))
 	heir := second.AwaitReady(t)

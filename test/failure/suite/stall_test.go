@@ -33,7 +33,7 @@ func TestWhatStandsStillEndsItsProcessAndWhatMustWaitEndsNone(t *testing.T) {
 func stalledQueue(t *testing.T) {
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)
-	stalled := harness.Start(t, environment(d))
+	stalled := harness.Start(t, scaled(d))
 	executor := stalled.AwaitReady(t)
 	harness.Inject(t, d, harness.Fault{
 		Table: "dbos.workflow_status", On: "update", Code: "55P03",
@@ -75,7 +75,7 @@ func waiting(must func(t *testing.T, d *fixture.Database, o *harness.Observer)) 
 	return func(t *testing.T) {
 		d := fixture.Copy(t)
 		o := harness.Watch(t, d)
-		w := harness.Start(t, environment(d, "QUEUE_CONCURRENCY=4"))
+		w := harness.Start(t, scaled(d, "QUEUE_CONCURRENCY=4"))
 		w.AwaitReady(t)
 		must(t, d, o)
 		workers := []*harness.Worker{w}
@@ -133,6 +133,7 @@ func stubbornStep(t *testing.T) {
 	require.Equal(t, "0", o.Steps(t, "a"))
 	require.Equal(t, "active", o.Lease(t, lost))
 
+	endLease(t, d, lost)
 	o.Open(t, "a")
 	second := harness.Start(t, environment(d))
 	heir := second.AwaitReady(t)
