@@ -3,7 +3,6 @@ package coordination_test
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -30,7 +29,7 @@ func noteClaims(t *testing.T, d *fixture.Database) claims {
 // tests' timing.
 func (c claims) requireInTime(t *testing.T, workflow string) {
 	t.Helper()
-	minute := (2 * pace().UnrunClaim).Milliseconds()
+	minute := (2 * pace(quickStrays).UnrunClaim).Milliseconds()
 	require.Equal(t, "0", c.Text(t, `select count(*) from (
 		select takeover.happened_at - (select max(at) from public.claim where claim.workflow_id = takeover.workflow_id and at < takeover.happened_at) as took
 		  from workflow_coordination.takeover where takeover.workflow_id = $1 and cause = 'stray') found where took > $2 * interval '1 ms'`, workflow, minute))
@@ -56,7 +55,7 @@ func TestAnUnknownWorkflowIsSetAsideOnceAndItsNeighboursRun(t *testing.T) {
 	d := fixture.Copy(t)
 	o := noteClaims(t, d)
 	opened := make(chan struct{})
-	r := open(t, config(d))
+	r := open(t, config(d, quickStrays))
 	gated(opened, false)(r)
 	bad := []string{"unknown", "misnamed"}
 	harness.Submit(t, d, orders, "shop.new", "unknown")
@@ -98,7 +97,7 @@ func TestAClaimWhoseReadFailedGoesBackUncounted(t *testing.T) {
 	o.Exec(t, `alter table dbos.workflow_input enable row level security`)
 	o.Exec(t, `create policy reading on dbos.workflow_input as restrictive for select using (public.read(workflow_uuid))`)
 	o.Exec(t, `create policy writing on dbos.workflow_input for all using (true) with check (true)`)
-	r := open(t, config(d))
+	r := open(t, config(d, quickStrays))
 	single(r)
 	harness.Submit(t, d, orders, "shop.order", "a", "b", "c")
 	o.Exec(t, `insert into public.unreadable values ('b')`)
@@ -127,7 +126,7 @@ func TestALostOutcomeIsFoundAndCompletedByReplay(t *testing.T) {
 	d := fixture.Copy(t)
 	o := noteClaims(t, d)
 	lost := harness.Inject(t, d, harness.AtOutcome("a", "57014", 2)) // the write in the batch, and then the SDK's
-	r := launch(t, config(d), single)
+	r := launch(t, config(d, quickStrays), single)
 	harness.Submit(t, d, orders, "shop.order", "a")
 	o.AwaitStatus(t, "SUCCESS", "a")
 	require.NotEqual(t, "0", lost.Hits(t))
@@ -148,9 +147,7 @@ func TestAnOutcomeThatIsLostEachTimeEndsInTheQuarantine(t *testing.T) {
 	d := fixture.Copy(t)
 	o := noteClaims(t, d)
 	harness.Inject(t, d, harness.AtOutcome("a", "54000", 0))
-	c := config(d)
-	c.Timing.UnrunClaim = c.Timing.Statement + time.Millisecond // as short as allowed, because the test waits for it four times
-	r := launch(t, c, single)
+	r := launch(t, config(d, quickestStrays), single)
 	harness.Submit(t, d, orders, "shop.order", "a")
 	o.AwaitStatus(t, "MAX_RECOVERY_ATTEMPTS_EXCEEDED", "a")
 	require.Equal(t, "returned/1, returned/2, returned/3, quarantined/4", o.putBack(t, "a"))

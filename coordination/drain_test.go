@@ -23,8 +23,8 @@ import (
 const longDrain = 6 * time.Minute
 
 // draining returns the configuration of a worker whose drain lasts this long.
-func draining(d *fixture.Database, limit time.Duration) coordination.Config {
-	c := config(d)
+func draining(d *fixture.Database, limit time.Duration, shorten ...func(*timing.Timing)) coordination.Config {
+	c := config(d, shorten...)
 	c.DrainTime = limit
 	return c
 }
@@ -122,7 +122,7 @@ func TestDrain_StepsFinishAndEachWorkflowMovesOnAtItsNextStep(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	o, y := harness.Watch(t, d), newDiary("early/1", "late/2")
-	old := launch(t, draining(d, longDrain), y.twoSteps("old"))
+	old := launch(t, draining(d, longDrain, quickWatchdog), y.twoSteps("old"))
 	harness.Submit(t, d, orders, "shop.order", "early", "late")
 	y.await(t, "early/1", "late/2")
 	stopped := inBackground(t, o, old.id(), old.stop)
@@ -130,7 +130,7 @@ func TestDrain_StepsFinishAndEachWorkflowMovesOnAtItsNextStep(t *testing.T) {
 	harness.Submit(t, d, orders, "shop.order", "new")
 	y.open("early/1")
 	o.AwaitStatus(t, "ENQUEUED", "early")
-	o.Await(t, "true", renewed, old.id(), pace().Blind().Milliseconds())
+	o.Await(t, "true", renewed, old.id(), hurried().Blind().Milliseconds())
 	require.False(t, old.condemned(), "the watchdog expects no scan and no probe")
 	require.Equal(t, "0", o.Text(t, attemptsOf, "new"), "nothing is claimed")
 
@@ -215,7 +215,7 @@ func TestDrain_EndsWhenTheLeaseIsLostAndCostsNoAttempt(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	o, y := harness.Watch(t, d), newDiary("one/1")
-	old := launch(t, draining(d, longDrain), y.twoSteps("old"))
+	old := launch(t, draining(d, longDrain, quickRenewals, quickExit), y.twoSteps("old"))
 	harness.Submit(t, d, orders, "shop.order", "one")
 	y.await(t, "one/1")
 	drained := inBackground(t, o, old.id(), old.Drain)

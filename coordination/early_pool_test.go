@@ -122,9 +122,9 @@ func TestEarlyPool_AsSystemPoolItCommitsATransactionWithItsCheckpoint(t *testing
 }
 
 func TestEarlyPool_AnApplicationThatUsesEveryConnectionDoesNotEndItsProcess(t *testing.T) {
-	d, scaled := adoptedWithNotes(t), timing.Production().Scale(0.2)
+	d := adoptedWithNotes(t)
 	pool := earlyPool(t, d.WorkerURL+"&pool_max_conns=3")
-	a := openPlain(t, dbos.Config{AppName: fixture.Application, ApplicationVersion: "1", SystemDBPool: pool}, coordination.WithTiming(scaled))
+	a := openPlain(t, dbos.Config{AppName: fixture.Application, ApplicationVersion: "1", SystemDBPool: pool}, coordination.WithTiming(hurried()))
 	a.launch(t, a.held(nil))
 	for range 2 { // the SDK listens on the third
 		conn, err := pool.Acquire(t.Context())
@@ -134,7 +134,7 @@ func TestEarlyPool_AnApplicationThatUsesEveryConnectionDoesNotEndItsProcess(t *t
 	select {
 	case <-a.Verdict():
 		t.Fatal("the watchdog tripped")
-	case <-time.After(scaled.Lease):
+	case <-time.After(hurried().Lease):
 	}
 }
 

@@ -55,7 +55,7 @@ func TestAHeldWorkflowWhoseOwnerIsNoExecutorReturns(t *testing.T) {
 	d.Expire(t, lost)
 	require.Equal(t, "1", o.Text(t, `select held from workflow_coordination.recover_executor(null, $1, 4, 100)`, lost))
 	o.Exec(t, `update dbos.workflow_status set executor_id = 'local'`)
-	launch(t, config(d), single)
+	launch(t, config(d, quickProbation), single)
 	o.AwaitStatus(t, "SUCCESS", "a")
 }
 
@@ -64,7 +64,7 @@ func TestHeldWorkTakesNoPlaceOfItsQueue(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	d.Expire(t, owner(t, d, 2, numbered("held", 7)...))
-	launch(t, config(d), single)
+	launch(t, config(d, quickProbation), single)
 	harness.Watch(t, d).Await(t, "7", `select count(*) from dbos.workflow_status where status = 'SUCCESS' and queue_name = 'orders'`)
 }
 
@@ -80,10 +80,12 @@ func TestAWorkerThatEndsItselfBlamesTheCulpritAndNotItsNeighbour(t *testing.T) {
 			d := fixture.Copy(t)
 			o := harness.Watch(t, d)
 			harness.Inject(t, d, harness.AtCheckpoint("culprit", 0, "54000", 0))
-			r := launch(t, config(d), func(r *worker) {
+			c := config(d, quickExit, quickShutdown)
+			c.Timing.StepCooperate = time.Second
+			r := launch(t, c, func(r *worker) {
 				gated(nil, false)(r)
 				workflow.Register(r, "shop.poison", func(ctx workflow.Context, _ harness.Order) (bool, error) {
-					return workflow.RunStep(ctx, "poison", func(context.Context) (bool, error) { step(t); return true, nil }, workflow.Budget(pace().Renew))
+					return workflow.RunStep(ctx, "poison", func(context.Context) (bool, error) { step(t); return true, nil }, workflow.Budget(2*time.Second))
 				})
 			})
 			harness.Submit(t, d, orders, "shop.order", "neighbour")
@@ -104,8 +106,7 @@ func TestAWorkflowThatOnlyANewerBuildKnowsNeedsNoOperator(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	o := claims{harness.Watch(t, d)}
-	c := config(d)
-	c.Timing.UnrunClaim = c.Timing.Statement + time.Millisecond
+	c := config(d, quickestStrays)
 	old := launch(t, c, func(*worker) {})
 	harness.Submit(t, d, orders, "shop.order", "a")
 	harness.Await(t, "it is parked", func() bool { return old.log.count(event.Stray, event.UnknownWorkflow) == 1 })

@@ -28,8 +28,8 @@ func TestAWorkerServesItsOwnQueuesAndNothingOfItsPeers(t *testing.T) {
 	former := config(d)
 	former.Queues = []coordination.Queue{{Name: "nobody", Concurrency: 4}}
 	require.NoError(t, launch(t, former, single).stop(t.Context()))
-	first := launch(t, config(d), single)
-	more := config(d)
+	first := launch(t, config(d, quickProbes), single)
+	more := config(d, quickProbes)
 	more.Queues = append(more.Queues, coordination.Queue{Name: "extras", Concurrency: 4})
 	second := launch(t, more, single)
 
@@ -65,7 +65,7 @@ func TestMoreWorkersDoNotMultiplyAQueuesConcurrency(t *testing.T) {
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)
 	opened := make(chan struct{})
-	first, second := launch(t, config(d), gated(opened, false)), launch(t, config(d), gated(opened, false))
+	first, second := launch(t, config(d, quickProbes), gated(opened, false)), launch(t, config(d, quickProbes), gated(opened, false))
 	harness.Submit(t, d, orders, "shop.order", numbered("", 9)...)
 	running := func() int { return len(first.Host().Active()) + len(second.Host().Active()) }
 	harness.Await(t, "the queue is full", func() bool { return running() == 4 })

@@ -34,7 +34,7 @@ func TestShutdown_LogsNoErrorForWhatItInterrupts(t *testing.T) {
 func TestPeers_LogsAPollThatKeepsFailing(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
-	r := launch(t, config(d), single)
+	r := launch(t, config(d, quickWatchdog), single)
 	d.Exec(t, d.OwnerURL, `drop function workflow_coordination.look_at_peers`)
 	harness.Await(t, "the failure is logged", func() bool { return strings.Contains(r.log.text(), `"part":"peer poll"`) })
 	require.Equal(t, 1, r.log.count(event.Coordination, event.LooksStalled))

@@ -41,16 +41,13 @@ type worker struct {
 	stopped  error
 }
 
-// pace is a fifth of the production timing. Its watchdog of 9 s leaves room for a busy machine.
-func pace() timing.Timing { return timing.Production().Scale(0.2) }
-
 // noDrain makes a stop cancel the running steps at once, because most tests block theirs.
 const noDrain = "KESITA_DRAIN_TIME=0s"
 
-// config returns the configuration of a worker for this database.
-func config(d *fixture.Database) coordination.Config {
+// config returns the configuration of a worker for this database. See pace for shorten.
+func config(d *fixture.Database, shorten ...func(*timing.Timing)) coordination.Config {
 	return coordination.Config{
-		Application: fixture.Application, Version: fixture.Version, DatabaseURL: d.WorkerURL, Timing: pace(), Environ: []string{noDrain},
+		Application: fixture.Application, Version: fixture.Version, DatabaseURL: d.WorkerURL, Timing: pace(shorten...), Environ: []string{noDrain},
 		Queues: []coordination.Queue{{Name: orders, Concurrency: 4}}, NoEarlyTakeover: true,
 	}
 }
@@ -80,7 +77,7 @@ func openIn(ctx context.Context, t *testing.T, c coordination.Config) *worker {
 }
 
 // attempt opens a runtime as an application does, and retries temporary errors. On a busy machine,
-// connecting may take longer than the scaled timing allows.
+// connecting may take longer than a shortened timing allows.
 func attempt[T any](t *testing.T, open func() (T, error)) T {
 	t.Helper()
 	for {

@@ -56,7 +56,7 @@ func TestAShortOutageEndsNoWorkerAndFailsNoWorkflow(t *testing.T) {
 			opened := make(chan struct{})
 			// Half of the production timing, because a busy machine takes a while to reopen all
 			// connections at once.
-			r, network := between(t, d, timing.Production().Scale(0.5), stepwise(opened))
+			r, network := between(t, d, scaled(0.5), stepwise(opened))
 			harness.Submit(t, d, orders, "shop.order", "a")
 			o.Await(t, "1", `select count(*) from dbos.operation_outputs where workflow_uuid = 'a'`)
 			hurt(network)
@@ -85,12 +85,12 @@ func TestALongOutageEndsTheProcessOnTime(t *testing.T) {
 			d := fixture.Copy(t)
 			o := harness.Watch(t, d)
 			opened := make(chan struct{})
-			r, network := between(t, d, pace(), stepwise(opened))
+			r, network := between(t, d, hurried(), stepwise(opened))
 			harness.Submit(t, d, orders, "shop.order", "a")
 			o.Await(t, "1", `select count(*) from dbos.operation_outputs where workflow_uuid = 'a'`)
 			hurt(network)
 			close(opened)
-			began, timing := time.Now(), pace()
+			began, timing := time.Now(), hurried()
 			<-r.Verdict()
 			require.Less(t, time.Since(began), timing.Watchdog*3/2)
 			require.Equal(t, coordination.ExitRestart, r.awaitExit(t))
@@ -117,7 +117,7 @@ func TestAStalledPrivateQueueEndsTheProcessWhileTheRestWorks(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)
-	r := open(t, config(d))
+	r := open(t, config(d, quickWatchdog))
 	single(r)
 	harness.Inject(t, d, harness.Fault{
 		Table: "dbos.workflow_status", On: "update", Code: "55000", When: "new.queue_name = 'kesita-probe-" + r.id() + "' and new.status = 'PENDING'",

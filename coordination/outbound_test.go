@@ -57,7 +57,7 @@ func TestNothingIsSentAfterTheLeaseIsLost(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	p := newProvider(t)
-	r := launch(t, config(d), func(*worker) {})
+	r := launch(t, config(d, quickExit), func(*worker) {})
 	require.NoError(t, p.call(t.Context(), r, 0))
 	require.EqualValues(t, 1, p.hits.Load())
 	expire(t, d, r)
@@ -78,7 +78,7 @@ func TestARequestWaitsForTheDatabaseAndIsThenSent(t *testing.T) {
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)
 	p := newProvider(t)
-	r, network := between(t, d, pace(), func(r *worker) {
+	r, network := between(t, d, pace(quickRenewals), func(r *worker) {
 		workflow.Register(r, "shop.order", func(ctx workflow.Context, in harness.Order) (string, error) {
 			id := in.ID
 			return workflow.RunStep(ctx, "call", func(ctx context.Context) (string, error) { return id, p.call(ctx, r, 0) })
@@ -111,7 +111,7 @@ func TestARequestWaitsUntilEnoughOfTheLeaseIsLeft(t *testing.T) {
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)
 	p := newProvider(t)
-	r := launch(t, config(d), func(*worker) {})
+	r := launch(t, config(d, quickRenewals), func(*worker) {})
 	left := func() string {
 		return o.Text(t, `select expires_at - clock_timestamp() >= $2 * interval '1 ms' from workflow_coordination.executor where executor_id = $1`,
 			r.ExecutorID(), pace().OutboundMinimum().Milliseconds())

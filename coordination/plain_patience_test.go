@@ -16,9 +16,6 @@ import (
 	"github.com/kesita/platform/test/harness/fixture"
 )
 
-// hurried has a lease of 15 s, and limits transactions to 4 s.
-func hurried() timing.Timing { return timing.Production().Scale(0.2) }
-
 // outlast waits until the database's clock has advanced by more than span.
 func outlast(t *testing.T, o *harness.Observer, span time.Duration) {
 	t.Helper()

@@ -18,7 +18,7 @@ import (
 func TestPlainShutdown_TheLeaseLastsAsLongAsTheApplicationWaits(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
-	a, o, open := openPlain(t, sdkConfig(d), coordination.WithTiming(pace())), harness.Watch(t, d), make(chan struct{})
+	a, o, open := openPlain(t, sdkConfig(d), coordination.WithTiming(hurried())), harness.Watch(t, d), make(chan struct{})
 	order := a.held(open)
 	a.launch(t, order)
 	_, err := dbos.RunWorkflow(dbos.WithoutCancel(a.sdk), order, "", dbos.WithWorkflowID("one"))
@@ -27,7 +27,7 @@ func TestPlainShutdown_TheLeaseLastsAsLongAsTheApplicationWaits(t *testing.T) {
 	began, stopped := o.Text(t, `select clock_timestamp()::text`), make(chan error, 1)
 	go func() { stopped <- dbos.Shutdown(a.sdk, time.Hour) }()
 	o.Await(t, "true", `select heartbeat_at > $1::text::timestamptz + $2 * interval '1 ms' from workflow_coordination.executor`,
-		began, pace().Blind().Milliseconds())
+		began, hurried().Blind().Milliseconds())
 	close(open)
 	require.NoError(t, <-stopped)
 	require.Equal(t, "SUCCESS", o.Status(t, "one"))
@@ -95,7 +95,7 @@ func TestShutdown_AStepOfOurAPIThatOutlastsItCostsNoAttempt(t *testing.T) {
 	d := fixture.Copy(t)
 	o, open := harness.Watch(t, d), make(chan struct{})
 	defer close(open)
-	first := launch(t, config(d), gated(open, true))
+	first := launch(t, config(d, quickShutdown), gated(open, true))
 	harness.Submit(t, d, orders, "shop.order", "one")
 	o.Await(t, "1", countOrders, "running/one")
 	require.ErrorIs(t, first.stop(t.Context()), coordination.ErrNotClean)

@@ -329,7 +329,7 @@ func TestPlain_AWorkflowStartedUnderAnotherVersionIsContinuedByThatVersion(t *te
 
 func TestPlain_AStepThatOutlastsTheBudgetIsReportedAndAWaitIsNot(t *testing.T) {
 	t.Parallel()
-	short := pace()
+	short := hurried()
 	short.StepSettle = short.Watchdog + short.ForcedExit + time.Millisecond
 	short.StepExecute, short.Summary = short.StepSettle+time.Millisecond, 500*time.Millisecond
 	d := fixture.Copy(t)

@@ -87,7 +87,9 @@ func TestAnExhaustedBusinessPoolDelaysNoRenewal(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)
-	r := launch(t, config(d), single)
+	c := config(d, quickRenewals)
+	c.Timing.IdleInTransaction = 2 * c.Timing.Renew // it ends within the three renewals that the test waits for
+	r := launch(t, c, single)
 	leaked := make([]pgx.Tx, 4)
 	for i := range leaked {
 		leaked[i] = attempt(t, func() (pgx.Tx, error) { return r.pool.Begin(t.Context()) })

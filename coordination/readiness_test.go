@@ -14,7 +14,7 @@ import (
 
 // readiness is a launched worker together with its health checks.
 func readiness(r *worker) *monitor.Health {
-	h := monitor.NewHealth(r.Log(), pace().Shutdown)
+	h := monitor.NewHealth(r.Log(), hurried().Shutdown)
 	h.Launched(r.Readiness())
 	return h
 }
@@ -49,7 +49,7 @@ func TestReadinessNamesThePartThatStandsStillBeforeTheWatchdogDoes(t *testing.T)
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			d := fixture.Copy(t)
-			r := launch(t, config(d), single)
+			r := launch(t, config(d, quickWatchdog), single)
 			h := readiness(r)
 			awaitReady(t, h)
 			part.stop(t, d, r)
@@ -70,7 +70,7 @@ func TestReadinessNamesThePartThatStandsStillBeforeTheWatchdogDoes(t *testing.T)
 func TestReadinessAsksTheDatabaseForTheLease(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
-	r := launch(t, config(d), single)
+	r := launch(t, config(d, quickExit), single)
 	h := readiness(r)
 	awaitReady(t, h)
 	expire(t, d, r)

@@ -20,10 +20,11 @@ func TestAStopThatIsNotCleanLeavesTheLeaseToExpire(t *testing.T) {
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)
 	opened := make(chan struct{})
-	r := launch(t, config(d), gated(opened, true))
+	c := config(d, quickShutdown, quickRenewals)
+	r := launch(t, c, gated(opened, true))
 	harness.Submit(t, d, orders, "shop.order", "a")
 	o.AwaitOrder(t, "running/a")
-	budget := pace().Shutdown
+	budget := c.Timing.Shutdown
 
 	stopped := make(chan error, 1)
 	began := time.Now()
@@ -34,7 +35,7 @@ func TestAStopThatIsNotCleanLeavesTheLeaseToExpire(t *testing.T) {
 	err := <-stopped
 	require.ErrorIs(t, err, coordination.ErrNotClean)
 	require.Less(t, time.Since(began), budget+time.Second)
-	require.Greater(t, time.Since(began), pace().Renew, "long enough for a renewal that must not come")
+	require.Greater(t, time.Since(began), c.Timing.Renew, "long enough for a renewal that must not come")
 	require.Equal(t, last, o.Text(t, beats, r.ExecutorID()))
 	require.Equal(t, "active", o.Lease(t, r.id()))
 	require.Equal(t, 1, r.log.count(event.Shutdown, event.StageTimedOut))

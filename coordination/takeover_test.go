@@ -20,7 +20,7 @@ func TestARefusedCheckpointEndsInAForcedExitAndAPeerCompletesTheWork(t *testing.
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)
 	harness.Inject(t, d, harness.AtCheckpoint("a", 0, "XX000", 1))
-	first := launch(t, config(d), single)
+	first := launch(t, config(d, quickExit), single)
 	harness.Submit(t, d, orders, "shop.order", "a")
 	<-first.Verdict()
 	harness.Await(t, "the watchdog says why", func() bool { return first.log.count(event.Watchdog, event.CheckpointFailed) == 1 })
