@@ -32,7 +32,7 @@ func quickProbes(t *timing.Timing) { t.Probe = 3 * time.Second }
 // quickExit is for a test that waits for the forced exit after a verdict.
 func quickExit(t *timing.Timing) { t.ForcedExit = t.LeaseCheck + time.Millisecond }
 
-// quickShutdown is for a test in which a step outlasts the shutdown.
+// quickShutdown is for a test in which a step outlasts the shutdown, or waits for Timing.Drain, which is a part of it.
 func quickShutdown(t *timing.Timing) { t.Shutdown = 5 * time.Second }
 
 // quickProbation is for a test that waits until held workflows return.

@@ -70,7 +70,7 @@ func TestReadinessNamesThePartThatStandsStillBeforeTheWatchdogDoes(t *testing.T)
 func TestReadinessAsksTheDatabaseForTheLease(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
-	r := launch(t, config(d, quickExit), single)
+	r := launch(t, config(d, quickRenewals, quickExit), single)
 	h := readiness(r)
 	awaitReady(t, h)
 	expire(t, d, r)

@@ -99,7 +99,7 @@ func TestScaleDown_WorkGoesOnWithoutANewWorker(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	y := newDiary("one/1")
-	a := launch(t, draining(d, 100*time.Millisecond), y.twoSteps("a"))
+	a := launch(t, draining(d, 100*time.Millisecond, quickShutdown), y.twoSteps("a"))
 	harness.Submit(t, d, orders, "shop.order", "one")
 	y.await(t, "one/1")
 	launch(t, config(d), y.twoSteps("b"))
