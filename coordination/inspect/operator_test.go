@@ -174,10 +174,11 @@ func TestAnUnregisteredExecutorIsBuriedOnlyByForce(t *testing.T) {
 func TestTheProcessOfARevokedExecutorEndsByItself(t *testing.T) {
 	t.Parallel()
 	p := newPlace(t, fixture.Copy(t))
+	exited := make(chan int, 1)
 	rt, err := coordination.Open(t.Context(), coordination.Config{
 		Application: fixture.Application, Version: fixture.Version, DatabaseURL: p.WorkerURL, Timing: fixture.ShortPolls(), Environ: []string{"KESITA_DRAIN_TIME=0s"},
 		Queues: []coordination.Queue{{Name: "orders", Concurrency: 2}},
-		Exit:   func(int) {},
+		Exit:   func(code int) { exited <- code },
 	})
 	require.NoError(t, err)
 	require.NoError(t, rt.Launch(t.Context()))
@@ -189,6 +190,7 @@ func TestTheProcessOfARevokedExecutorEndsByItself(t *testing.T) {
 		require.Fail(t, "the watchdog gave no verdict")
 	}
 	require.ErrorIs(t, rt.Shutdown(t.Context()), coordination.ErrNotClean)
+	require.Equal(t, coordination.ExitRestart, <-exited)
 }
 
 // What an operator may do nobody else may, and it is said whose login it takes.
