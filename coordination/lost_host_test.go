@@ -3,13 +3,11 @@ package coordination_test
 import (
 	"net/url"
 	"testing"
-	"time"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/coordination"
-	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/fixture"
 )
@@ -22,13 +20,6 @@ func withFirstHost(t *testing.T, d *fixture.Database) (*harness.Proxy, string) {
 	require.NoError(t, err)
 	both.Host = first.Address() + "," + both.Host
 	return first, both.String() + "&target_session_attrs=read-write"
-}
-
-// quickRenewals has production's proportions, in which a lost host takes as long as a whole renewal may.
-func quickRenewals() timing.Timing {
-	t := timing.Production()
-	t.Renew, t.RenewAttempt, t.Connect = 3*time.Second, 2*time.Second, 2*time.Second
-	return t
 }
 
 // awaitRenewal waits until the lease has been renewed twice, because the first may have been under way.
@@ -55,8 +46,8 @@ func TestLostHost_AWorkerContinuesOnTheNextHost(t *testing.T) {
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)
 	first, both := withFirstHost(t, d)
-	c := config(d)
-	c.DatabaseURL, c.Timing = both, quickRenewals()
+	c := config(d, quickRenewals)
+	c.DatabaseURL = both
 	r := launch(t, c, single)
 	awaitRenewal(t, o, r.Runtime)
 
@@ -74,7 +65,7 @@ func TestLostHost_APlainApplicationStartsOnTheNextHost(t *testing.T) {
 	first.Silence()
 	c := sdkConfig(d)
 	c.DatabaseURL = both
-	a := openPlain(t, c, coordination.WithTiming(quickRenewals()))
+	a := openPlain(t, c, coordination.WithTiming(pace(quickRenewals)))
 	order := a.saga(func(dbos.Context) error { return nil })
 	require.Equal(t, "charged", resultOf(t, a.launch(t, order).start(t, order, "a")))
 	awaitRenewal(t, harness.Watch(t, d), a.Runtime)
