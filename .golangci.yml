@@ -4,6 +4,7 @@ version: "2"
 
 run:
   timeout: 15m
+  go: "1.26" # the language of go.mod. Its toolchain, the default, cannot be linted by a linter that an older Go has built.
 
 linters:
   # standard: errcheck, govet, ineffassign, staticcheck, unused.

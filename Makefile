@@ -65,7 +65,7 @@ test: ## test the lease, the fence, the journal, both workflow APIs and both ser
 	@$(STAGE) test
 
 .PHONY: suite
-suite: ## run only the tests of make test that kill, freeze and crash workers; one of them uses the production lease
+suite: ## run only the tests of make test that kill, freeze and crash workers
 	@$(STAGE) suite
 
 .PHONY: test-all
