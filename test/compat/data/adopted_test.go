@@ -27,6 +27,8 @@ type depot struct {
 	t            *testing.T
 	url          string
 	old, current build
+	// parks says that the release parks a workflow that does not fit the code. It also records which workflows only wait.
+	parks bool
 }
 
 func newDepot(t *testing.T, r compat.Release, workspace string) depot {
@@ -35,6 +37,7 @@ func newDepot(t *testing.T, r compat.Release, workspace string) depot {
 		return build{tree.Workspace(t, workspace+"-"+r.Name(), files).Program(t, depotName), tree.Tool(t)}
 	}
 	d := depot{t: t, old: with(r.Tree(t)), current: with(compat.Checkout(t)), Server: installation.StartServer(t)}
+	d.parks = has(t, r, "coordination/internal/plain/misfits.go")
 	d.url = d.CreateApplication(depotName, depotTables)
 	d.adopt(d.old)
 	return d
@@ -78,6 +81,18 @@ func (d depot) finish(ids ...string) {
 	}
 }
 
+// beginMisfit has the running process, whose gate is open, begin the workflow "misfit". Those of hold then park it.
+func (d depot) beginMisfit() {
+	d.submit("misfit", "misfit")
+	d.awaitWait("misfit")
+}
+
+// finishMisfit requires that a process whose gate is open finishes the parked workflow.
+func (d depot) finishMisfit() {
+	d.must(d.old.program, "pay", "misfit")
+	d.finish("misfit")
+}
+
 // held returns the workflows that the operator's command lists as held. That of 1121f21 misses those that a later schema has held.
 func (d depot) held(b build) (ids []string) {
 	var list struct {
@@ -108,6 +123,9 @@ func (d depot) hold(b build) *installation.Process {
 	second.Kill()
 	third := d.start(b, "GATE=shut")
 	harness.Await(d.t, "the workflow is held", func() bool { return len(d.held(b)) > 0 })
+	if d.parks {
+		d.Await("code_changed", depotName, reasonSetAside, "misfit")
+	}
 	return third
 }
 
@@ -133,6 +151,11 @@ func TestAdoptedDatabase_KeepsEveryRowAndFinishesAllWork(t *testing.T) {
 	t.Parallel()
 	compat.ForEach(t, compat.Adopted, func(t *testing.T, r compat.Release) {
 		d := newDepot(t, r, "adopted-upgrade")
+		if d.parks {
+			first := d.start(d.old)
+			d.beginMisfit()
+			first.Stop()
+		}
 		process := d.hold(d.old)
 		d.submit("brief", "finished")
 		d.submit("receive", "waiting")
@@ -142,6 +165,9 @@ func TestAdoptedDatabase_KeepsEveryRowAndFinishesAllWork(t *testing.T) {
 		d.awaitGate("interrupted", 1)
 		d.submit("sleep", "sleeping")
 		d.awaitWait("sleeping")
+		if d.parks {
+			d.Await("sleeping waiting", depotName, `select workflow_id from workflow_coordination.waiting_claim where workflow_id in ('sleeping', 'waiting') order by 1`)
+		}
 		process.Kill()
 		d.submit("brief", "queued")
 		d.must(d.old.program, "crates", "brief", "delayed", "5s")
@@ -162,6 +188,9 @@ func TestAdoptedDatabase_KeepsEveryRowAndFinishesAllWork(t *testing.T) {
 		d.finish("finished", "queued", "delayed", "waiting", "interrupted", "sleeping")
 		require.Equal(t, "true", d.Text(depotName, `select (max(at) - min(at) >= interval '20 s')::text from note where workflow = 'sleeping'`),
 			"the sleep keeps its deadline")
+		if d.parks {
+			d.finishMisfit()
+		}
 		d.release(d.current)
 		d.awaitNoErrors()
 	})
@@ -183,15 +212,21 @@ func TestAdoptedDatabase_BothVersionsShareTheWorkAndARollbackFinishesIt(t *testi
 		t.Log("a new process starts beside the old one, and takes over from it")
 		current := d.handOver(old, d.current, "upgrade")
 		d.finish("before")
+		if d.parks {
+			d.beginMisfit()
+		}
 		current.Stop()
 
-		t.Log("the rollback runs the old adopt again, and an old process takes over from a new one, also what that has held")
+		t.Log("the rollback runs the old adopt again, and an old process takes over from a new one, also what that has held or parked")
 		current = d.hold(d.current)
 		d.submit("gate", "new")
 		d.awaitGate("new", 1)
 		d.adopt(d.old)
 		old = d.handOver(current, d.old, "rollback")
 		d.finish("new")
+		if d.parks {
+			d.finishMisfit()
+		}
 		d.release(d.old)
 
 		t.Log("the upgrade is tried again")

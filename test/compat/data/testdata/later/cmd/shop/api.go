@@ -45,7 +45,11 @@ func registerMore(around func(name, want string, do func(workflow.Context, strin
 }
 
 func request(ctx context.Context, url string, tx pgx.Tx, action, name, id string) error {
-	client, err := workflow.OpenClient(ctx, url, application, version)
+	target := version
+	if action == "follow" {
+		target = currentVersion
+	}
+	client, err := workflow.OpenClient(ctx, url, application, target)
 	if err != nil {
 		return err
 	}

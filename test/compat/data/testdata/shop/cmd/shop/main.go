@@ -3,6 +3,7 @@
 //	shop                 runs a worker; with GATE=shut its workflows stop before their last step
 //	shop migrate
 //	shop submit NAME ID  is its API, which also writes a row of its own
+//	shop follow NAME ID  is submit for the current version
 package main
 
 import (
@@ -89,6 +90,9 @@ var (
 	}
 	configure = func(*app.Service) {}
 )
+
+// The folder versioned replaces this.
+var currentVersion = version
 
 func main() {
 	ctx := context.Background()
