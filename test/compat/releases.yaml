@@ -28,6 +28,8 @@
       "corpus: workflow_coordination.quarantine or one of its columns is gone": *moved
 
 # Commits between these releases whose databases have formats of their own. `make compat FORMATS=1` adds them to the data check.
+- commit: 764a9c088196e2d983c3338a2328949d59760406 # coordination schema 6
+  checks: [formats]
 - commit: 0c36bbecf264b2e161d303248e12d28b97a8b0d3 # corpus 7
   checks: [formats]
 - commit: 0dcd49a5d678027c96a48bc90dcb7e8338b3739f # product 8
