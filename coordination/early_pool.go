@@ -12,6 +12,7 @@ import (
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/internal/dburl"
+	"github.com/kesita/platform/internal/startup"
 )
 
 // NewEarlyPool replaces pgxpool.New where the pool is opened before [NewContext]. The pool works at
@@ -62,6 +63,9 @@ func (p *earlyPool) hooked() *pgxpool.Config {
 	config := p.config.Copy()
 	pgwrite.CloseWhenInterrupted(config.ConnConfig)
 	protectEarly(config)
+	if dburl.LimitHosts(config.ConnConfig) {
+		startup.LimitDial(config) // the SDK may use the pool
+	}
 	config.BeforeConnect = p.beforeConnect
 	prepare := lease.PrepareHook(p.config)
 	config.PrepareConn = func(ctx context.Context, conn *pgx.Conn) (bool, error) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/kesita/platform/coordination"
 	"github.com/kesita/platform/test/harness/fixture"
 )
 
@@ -23,7 +24,8 @@ func TestHTTPClient_ReusesNoConnectionAndOffersNoHTTP2(t *testing.T) {
 	defer plain.Close()
 	require.NoError(t, send(t, c, plain.URL, nil))
 	require.NoError(t, send(t, c, plain.URL, nil))
-	require.NotEqual(t, <-callers, <-callers)
+	first, second := <-callers, <-callers
+	require.NotEqual(t, first, second)
 
 	offered := make(chan []string, 1)
 	secure := httptest.NewUnstartedServer(nil)
@@ -44,10 +46,9 @@ func TestHTTPClient_SendsNothingAfterTheLeaseHasEnded(t *testing.T) {
 	r := launch(t, config(d), func(*worker) {})
 	url, hits := server(t)
 	expire(t, d, r)
-	answered := make(chan error, 1)
-	go func() { answered <- send(t, r.HTTPClient(), url, nil) }()
-	<-r.Verdict()
-	require.Error(t, r.stop(t.Context()))
-	require.Error(t, <-answered)
+	stopped := make(chan error, 1)
+	go func() { <-r.Verdict(); stopped <- r.stop(t.Context()) }() // which ends the request's wait
+	require.Error(t, send(t, r.HTTPClient(), url, nil))
+	require.ErrorIs(t, <-stopped, coordination.ErrNotClean)
 	require.Zero(t, hits.Load())
 }

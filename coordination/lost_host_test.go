@@ -1,15 +1,21 @@
 package coordination_test
 
 import (
+	"context"
 	"net/url"
 	"testing"
+	"time"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/kesita/platform/coordination"
+	"github.com/kesita/platform/coordination/workflow"
 	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/fixture"
+	"github.com/kesita/platform/worker/migrate"
 )
 
 // withFirstHost returns a URL with two hosts that both lead to the database, and the network of the first.
@@ -64,9 +70,30 @@ func TestLostHost_APlainApplicationStartsOnTheNextHost(t *testing.T) {
 	first, both := withFirstHost(t, d)
 	first.Silence()
 	c := sdkConfig(d)
-	c.DatabaseURL = both
+	c.DatabaseURL, c.SystemDBPool = "", ordinaryPool(t, both+"&connect_timeout=60", func(*pgxpool.Config) {}) // too long for Kesita's connections
 	a := openPlain(t, c, coordination.WithTiming(pace(quickRenewals)))
 	order := a.saga(func(dbos.Context) error { return nil })
 	require.Equal(t, "charged", resultOf(t, a.launch(t, order).start(t, order, "a")))
 	awaitRenewal(t, harness.Watch(t, d), a.Runtime)
+}
+
+// It uses an early pool, so it does not run in parallel.
+func TestLostHost_EarlyPoolsClientsAndAdoptionReachTheNextHost(t *testing.T) {
+	d := adopted(t)
+	first, both := withFirstHost(t, d)
+	first.Silence()
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second) // a pool's own default is two minutes
+	defer cancel()
+	var group errgroup.Group
+	pool := earlyPool(t, both)
+	group.Go(func() error { return pool.Ping(ctx) })
+	group.Go(func() error {
+		_, err := workflow.OpenClient(ctx, both, fixture.Application, fixture.Version)
+		return err
+	})
+	group.Go(func() error {
+		_, err := migrate.Adopt(ctx, both, migrate.Adoption{Application: fixture.Application})
+		return err
+	})
+	require.NoError(t, group.Wait())
 }

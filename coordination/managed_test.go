@@ -95,7 +95,7 @@ func TestManaged_AWorkerRunsAndTakesOverWithoutATimelineBehindAProxyThatForwards
 
 	var limits string
 	require.NoError(t, d.As(t, earlier).QueryRow(t.Context(), `select string_agg(name, ' ' order by name) from pg_settings where source = 'client'`).Scan(&limits))
-	require.Equal(t, "application_name default_transaction_isolation idle_in_transaction_session_timeout statement_timeout tcp_user_timeout", limits)
+	require.Equal(t, "application_name default_transaction_isolation idle_in_transaction_session_timeout statement_timeout synchronous_commit tcp_user_timeout", limits)
 }
 
 // An adopted database lets sessions without an ID write, so there the fence depends on the ID's arrival.

@@ -57,8 +57,8 @@ func NewPool(sdk context.Context, url string) (*pgxpool.Pool, error) {
 // the error matches lease.ErrNotWorker.
 //
 // The tracer, dialer, hooks and timeouts of config are kept. Its application_name is replaced, and
-// each new session gets a synchronous_commit of at least on. Kesita puts no time limit on its
-// statements or transactions.
+// synchronous_commit is raised to at least on. Kesita puts no time limit on its statements or
+// transactions.
 func (r *Runtime) ConfigurePool(config *pgxpool.Config) error {
 	return r.configurePool(context.Background(), config)
 }

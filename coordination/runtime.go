@@ -104,7 +104,7 @@ func Open(ctx context.Context, config Config) (*Runtime, error) {
 		}
 		return r, nil
 	}
-	if err := r.open(ctx, r.openControl, r.checkDatabase, r.acquire, r.openSDK, r.fenceEarlyPools); err != nil {
+	if err := r.open(ctx, r.readCommits, r.openControl, r.checkDatabase, r.acquire, r.openSDK, r.fenceEarlyPools); err != nil {
 		return nil, err
 	}
 	return r, nil
@@ -137,6 +137,19 @@ func (r *Runtime) open(ctx context.Context, steps ...func(context.Context) error
 		}
 	}
 	return nil
+}
+
+// readCommits finds out which synchronous_commit the worker's sessions need.
+func (r *Runtime) readCommits(ctx context.Context) error {
+	config, err := r.identity.Unfenced(r.config.DatabaseURL)
+	if err != nil {
+		return err
+	}
+	if err := lease.CheckTransport(config.ConnConfig); err != nil {
+		return err
+	}
+	r.identity, err = r.identity.ReadCommits(ctx, config)
+	return err
 }
 
 // openControl opens the pool for lease checks and recovery scans. Lease renewals have a connection

@@ -35,10 +35,6 @@ func (id Identity) requireArrival(config *pgx.ConnConfig) {
 			if pid, err := strconv.ParseUint(string(result.Rows[0][1]), 10, 32); err == nil {
 				runfence.NotePID(conn, uint32(pid))
 			}
-			// Only now is the session known to be ours, and not one that a pooler lends to others too.
-			if err := raiseCommits(ctx, conn); err != nil {
-				return err
-			}
 		}
 		conn.CustomData()[beganReadOnly] = isReadOnly(conn)
 		if next == nil {

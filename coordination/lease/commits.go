@@ -3,42 +3,44 @@ package lease
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/kesita/platform/internal/startup"
 )
 
-// weakDefault is where a connection remembers that RESET ALL would weaken its commits again.
-const weakDefault = "kesita.weak_commits"
+// remoteApply is the only value of synchronous_commit that is stronger than on.
+const remoteApply = "remote_apply"
 
-// raiseCommits turns synchronous_commit on, unless it is remote_apply, the only stronger value. With
-// a weaker one, a crash or a fail-over could lose a step that this process considers done.
-//
-// A start-up parameter cannot do this, because it would hide the value that the server has.
-func raiseCommits(ctx context.Context, conn *pgconn.PgConn) error {
-	result := conn.ExecParams(ctx, queries.Get("raise_commits"), nil, nil, nil, nil).Read()
-	if result.Err != nil {
-		return fmt.Errorf("turn synchronous_commit on: %w", result.Err)
+// ReadCommits returns the identity for connections like those of config: it keeps their
+// synchronous_commit if that is remote_apply. This takes a connection of its own, because a session
+// that starts with the parameter cannot see which value it would have had.
+func (id Identity) ReadCommits(ctx context.Context, config *pgxpool.Config) (Identity, error) {
+	ctx, cancel := context.WithTimeout(ctx, id.Timing.ConnectAny()+id.Timing.Statement)
+	defer cancel()
+	connection, err := id.trialConfig(ctx, config)
+	if err != nil {
+		return id, err
 	}
-	conn.CustomData()[weakDefault] = len(result.Rows) == 1 && !slices.Contains([]string{"on", "remote_apply"}, string(result.Rows[0][0]))
-	return nil
+	conn, err := startup.Connect(ctx, connection)
+	if err != nil {
+		return id, fmt.Errorf("connect: %w", err)
+	}
+	defer func() { _ = conn.Close(ctx) }()
+	var value string
+	if err := conn.QueryRow(ctx, queries.Get("synchronous_commit")).Scan(&value); err != nil {
+		return id, fmt.Errorf("read synchronous_commit: %w", err)
+	}
+	id.appliesRemotely = value == remoteApply
+	return id, nil
 }
 
-// keepCommitsRaised repeats raiseCommits after the hooks of a pool, which may reset the session. It
-// costs nothing unless the pool has such hooks and the session's default is weak.
-func keepCommitsRaised(config *pgxpool.Config) {
-	if !hasUseHooks(config) {
-		return
+// commits returns the synchronous_commit with which a session of config starts. With a weaker value
+// than on, a crash or a fail-over could lose a step that this process considers done.
+func (id Identity) commits(config *pgx.ConnConfig) string {
+	if id.appliesRemotely || startup.Get(config, "synchronous_commit") == remoteApply {
+		return remoteApply
 	}
-	prepare := PrepareHook(config)
-	config.PrepareConn = func(ctx context.Context, conn *pgx.Conn) (bool, error) {
-		usable, err := prepare(ctx, conn)
-		if usable && err == nil && conn.PgConn().CustomData()[weakDefault] == true {
-			err = raiseCommits(ctx, conn.PgConn())
-			usable = err == nil
-		}
-		return usable, err
-	}
+	return "on"
 }

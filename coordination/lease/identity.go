@@ -3,7 +3,6 @@ package lease
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"strconv"
@@ -60,6 +59,8 @@ type Identity struct {
 
 	// patient is set in the copy from which JournalConfig builds such a configuration.
 	patient bool
+	// appliesRemotely is set by ReadCommits.
+	appliesRemotely bool
 }
 
 // Apply puts the executor's ID and the timeouts into a connection's start-up parameters, where
@@ -79,7 +80,7 @@ func (id Identity) Apply(config *pgx.ConnConfig) {
 	}
 	startup.Set(config, "idle_in_transaction_session_timeout", milliseconds(id.Timing.IdleInTransaction))
 	startup.Set(config, "default_transaction_isolation", "read committed")
-	config.ConnectTimeout = min(cmp.Or(config.ConnectTimeout, id.Timing.Connect), id.Timing.Connect)
+	config.ConnectTimeout = id.connectTimeout(config)
 	if !id.copies(config.ConnString()) {
 		config.DialFunc, config.OnPgError = dialer(id.Timing), id.onError
 		return
@@ -92,6 +93,11 @@ func (id Identity) Apply(config *pgx.ConnConfig) {
 	}
 }
 
+// connectTimeout returns how long each address of config may take.
+func (id Identity) connectTimeout(config *pgx.ConnConfig) time.Duration {
+	return min(cmp.Or(config.ConnectTimeout, id.Timing.Connect), id.Timing.Connect)
+}
+
 func (id Identity) sessionName() string { return "kesita:" + id.ExecutorID.String() }
 
 // setParameters sets the start-up parameters that every fenced session needs.
@@ -99,6 +105,7 @@ func (id Identity) setParameters(config *pgx.ConnConfig) {
 	config.RuntimeParams["application_name"] = "kesita:" + id.ExecutorID.String()
 	startup.Set(config, identitySetting, id.ExecutorID.String())
 	startup.Set(config, "tcp_user_timeout", milliseconds(id.Timing.SilentPeer))
+	startup.Set(config, "synchronous_commit", id.commits(config))
 	id.requireArrival(config)
 	markErrors(config)
 	pgwrite.CloseWhenInterrupted(config)
@@ -183,7 +190,6 @@ func (id Identity) PoolConfig(url string, maxConns int32) (*pgxpool.Config, erro
 			startup.DeferInPool(config)
 		}
 	}
-	keepCommitsRaised(config)
 	id.reportAcquired(config)
 	if id.Pooled {
 		AddTracer(config.ConnConfig, startup.Keeper{})
@@ -216,33 +222,8 @@ func (id Identity) JournalConfig(url string, maxConns int32) (*pgxpool.Config, e
 		}
 		return kept
 	}
-	limitDial(config)
+	startup.LimitDial(config)
 	return config, nil
-}
-
-// limitDial enforces the connect timeout with a deadline on the socket instead of a context. The
-// SDK would treat an expired context as a request to stop, and would not retry.
-func limitDial(config *pgxpool.Config) {
-	dial, limit := config.ConnConfig.DialFunc, config.ConnConfig.ConnectTimeout
-	config.ConnConfig.ConnectTimeout = 0
-	config.ConnConfig.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
-		limited, cancel := context.WithTimeout(ctx, limit) // an application's dialer may have no limit
-		defer cancel()
-		conn, err := dial(limited, network, address)
-		if err != nil && ctx.Err() == nil {
-			return nil, errors.New(err.Error()) // hides that the timeout matches a context error
-		}
-		if err != nil {
-			return nil, err
-		}
-		_ = conn.SetDeadline(time.Now().Add(limit)) // if this fails, so does the first read
-		return conn, nil
-	}
-	welcome := config.AfterConnect
-	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
-		_ = conn.PgConn().Conn().SetDeadline(time.Time{})
-		return welcome(ctx, conn)
-	}
 }
 
 // SignIn completes the configuration of a connection that is about to be opened. It runs the

@@ -150,12 +150,12 @@ func (p *Peers) Stop() {
 // watch polls the peers until its session fails. It polls every timing.Look, and also when a lease
 // is due to expire or is released.
 func (p *Peers) watch(ctx context.Context) error {
-	opening, cancel := context.WithTimeout(ctx, p.lease.config.Timing.Statement)
-	defer cancel()
-	conn, err := p.lease.connect(opening)
+	conn, err := p.lease.connect(ctx)
 	if err != nil {
 		return err
 	}
+	opening, cancel := context.WithTimeout(ctx, p.lease.config.Timing.Statement)
+	defer cancel()
 	defer func() { _ = conn.Close(opening) }() // does not wait: there is nothing to flush
 	if _, err := conn.Exec(opening, queries.Get("listen")); err != nil {
 		return err

@@ -13,14 +13,15 @@ import (
 
 // Route returns the identity for connections like those of config: it has Pooled set if they pass
 // through a pooler in session mode. For a pooler in another mode, the error matches ErrIdentityLost.
+// It includes ReadCommits.
 func (id Identity) Route(ctx context.Context, config *pgxpool.Config) (Identity, error) {
-	ctx, cancel := context.WithTimeout(ctx, id.Timing.ConnectAny()+id.Timing.Statement)
-	defer cancel()
 	connection, err := id.trialConfig(ctx, config)
 	if err != nil {
 		return id, err
 	}
-	pooled, err := startup.NeedsDeferring(ctx, connection)
+	limited, cancel := context.WithTimeout(ctx, id.Timing.ConnectAny()+id.Timing.Statement)
+	defer cancel()
+	pooled, err := startup.NeedsDeferring(limited, connection)
 	if errors.Is(err, startup.ErrSharedSessions) {
 		return id, fmt.Errorf("%w: %w", ErrIdentityLost, err)
 	}
@@ -28,7 +29,7 @@ func (id Identity) Route(ctx context.Context, config *pgxpool.Config) (Identity,
 		return id, fmt.Errorf("connect: %w", err)
 	}
 	id.Pooled = pooled
-	return id, nil
+	return id.ReadCommits(ctx, config)
 }
 
 func (id Identity) trialConfig(ctx context.Context, config *pgxpool.Config) (*pgx.ConnConfig, error) {
@@ -39,9 +40,7 @@ func (id Identity) trialConfig(ctx context.Context, config *pgxpool.Config) (*pg
 		return nil, fmt.Errorf("sign in: %w", mark(err))
 	}
 	connection.Tracer, connection.DefaultQueryExecMode = nil, pgx.QueryExecModeExec // which works behind every pooler
-	if connection.ConnectTimeout == 0 {
-		connection.ConnectTimeout = id.Timing.Connect
-	}
+	connection.ConnectTimeout = id.connectTimeout(connection)
 	markErrors(connection)
 	return connection, nil
 }

@@ -43,13 +43,9 @@ func (id Identity) Parse(url string) (*pgxpool.Config, error) {
 // mayDropStatements reports whether a pool uses no prepared statements, and has a hook that may
 // therefore run DISCARD ALL between two uses of a connection.
 func mayDropStatements(config *pgxpool.Config) bool {
-	return config.ConnConfig.DefaultQueryExecMode != pgx.QueryExecModeCacheStatement && hasUseHooks(config)
-}
-
-// hasUseHooks reports whether a pool has a hook that runs between two uses of a connection.
-func hasUseHooks(config *pgxpool.Config) bool {
 	older := config.BeforeAcquire //nolint:staticcheck // applications still set it
-	return config.AfterRelease != nil || config.PrepareConn != nil || older != nil
+	return config.ConnConfig.DefaultQueryExecMode != pgx.QueryExecModeCacheStatement &&
+		(config.AfterRelease != nil || config.PrepareConn != nil || older != nil)
 }
 
 func (id Identity) copies(url string) bool {
@@ -103,9 +99,6 @@ func keepSettings(ctx context.Context, session *pgconn.PgConn, hook func() error
 		return err
 	}
 	if err := session.ExecParams(ctx, queries.Get("restore_settings"), own.Rows[0], nil, nil, nil).Read().Err; err != nil {
-		return err
-	}
-	if err := raiseCommits(ctx, session); err != nil {
 		return err
 	}
 	return session.ExecParams(ctx, queries.Get("stop_listening"), nil, nil, nil, nil).Read().Err

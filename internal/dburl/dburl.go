@@ -7,16 +7,19 @@ package dburl
 import (
 	"net"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/kesita/platform/coordination/timing"
 )
 
 // ParsePool is pgxpool.ParseConfig, but refuses a string in which a password seems to have ended up
-// outside its place.
+// outside its place. It applies LimitHosts.
 func ParsePool(url string) (*pgxpool.Config, error) {
 	if Ambiguous(url) {
 		return nil, pgconn.NewParseConfigError("", "an @ or a / in the login or the password must be written as %40 or %2F", nil)
@@ -33,7 +36,18 @@ func ParsePool(url string) (*pgxpool.Config, error) {
 	if misread {
 		return nil, pgconn.NewParseConfigError("", "a URL must begin with postgres:// or postgresql://", nil)
 	}
+	LimitHosts(c)
 	return config, nil
+}
+
+// LimitHosts gives a configuration with several hosts a connect timeout, unless it has one. Otherwise a
+// lost host would keep a connection from the next one for minutes. It reports whether there are several.
+func LimitHosts(config *pgx.ConnConfig) (several bool) {
+	several = slices.ContainsFunc(config.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.Host != config.Host || f.Port != config.Port })
+	if several && config.ConnectTimeout == 0 {
+		config.ConnectTimeout = timing.Production().Connect
+	}
+	return several
 }
 
 // Parse is ParsePool for a single connection. It ignores the parameters of a pool, such as

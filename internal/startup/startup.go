@@ -21,6 +21,9 @@ func Set(config *pgx.ConnConfig, name, value string) {
 	parameters["options"] += "-c " + escape(name+"="+value)
 }
 
+// Get returns the value that config gives the setting name, or "" if it leaves that to the server.
+func Get(config *pgx.ConnConfig, name string) string { return takeSettings(config.Copy())[name] }
+
 // separators are the characters at which the server splits "options".
 const separators = " \t\n\v\f\r"
 

@@ -49,10 +49,8 @@ select session_login, is_worker, executor_id, application_name from workflow_coo
 -- name: arrived
 select pg_catalog.current_setting('kesita.executor_id', true), pg_catalog.pg_backend_pid()
 
--- name: raise_commits
--- It returns the value to which RESET returns, unless it has left remote_apply alone.
-select pg_catalog.set_config('synchronous_commit', null, false), pg_catalog.set_config('synchronous_commit', 'on', false)
- where pg_catalog.current_setting('synchronous_commit') <> 'remote_apply'
+-- name: synchronous_commit
+select pg_catalog.current_setting('synchronous_commit')
 
 -- name: verify_guards
 select workflow_coordination.verify_guards()
@@ -104,11 +102,13 @@ select count(pg_terminate_backend(a.pid))
 
 -- name: own_settings
 select pg_catalog.json_object_agg(name, pg_catalog.current_setting(name))
-  from pg_catalog.unnest(array['application_name', 'kesita.executor_id', 'default_transaction_isolation',
+  from pg_catalog.unnest(array['application_name', 'kesita.executor_id', 'default_transaction_isolation', 'synchronous_commit',
                                'statement_timeout', 'lock_timeout', 'idle_in_transaction_session_timeout']) name
 
 -- name: restore_settings
+-- A hook may strengthen the commits.
 select count(pg_catalog.set_config(s.key, s.value, false)) from pg_catalog.json_each_text($1::json) s
+ where (s.key, pg_catalog.current_setting('synchronous_commit')) <> ('synchronous_commit', 'remote_apply')
 
 -- name: stop_listening
 unlisten *
