@@ -48,7 +48,7 @@ if [ "${#missing[@]}" -gt 0 ]; then
 		exit 1
 	}
 fi
-[ "${1:-}" = ci ] || command -v terraform >/dev/null || {
+command -v terraform >/dev/null || {
 	echo "setup: install Terraform 1.11 or newer: developer.hashicorp.com/terraform/install" >&2
 	exit 1
 }

@@ -42,7 +42,7 @@ sequential='
 	./worker/product ./worker/product/ledger ./worker/product/store ./worker/product/task'
 
 # These need a container engine, or compile the programs as they go into images, which shares nothing with the other builds.
-containers='./test/deployment/image ./test/deployment/azure/replica ./cmd/kesita/image'
+containers='./test/deployment/image ./test/deployment/azure ./test/deployment/azure/replica ./cmd/kesita/image'
 # These need Terraform and the mirror of its providers.
 terraform='./test/deployment/terraform ./test/deployment/azure/terraform ./test/deployment/release'
 # These tests of those packages are run by "deployments" instead. They rehearse whole releases, or repeat an apply for each fault of Azure.

@@ -37,5 +37,7 @@ jobs:
         with: { fetch-depth: 0, persist-credentials: false }
       - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
         with: { go-version-file: go.mod }
+      - uses: hashicorp/setup-terraform@b9cd54a3c349d3f38e8881555d616ced269862dd # v3.1.2
+        with: { terraform_version: 1.11.4, terraform_wrapper: false }
       - uses: ./.github/actions/cluster
       - run: sudo --preserve-env=PATH,CHECK_KUBECONFIG,CHECK_LOAD make infrastructure

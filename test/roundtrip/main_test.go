@@ -39,5 +39,6 @@ func startWorker(t *testing.T, application, databaseURL string, environ ...strin
 	w = harness.StartBinary(t, self, append([]string{
 		serviceVariable + "=" + application, "DATABASE_URL=" + databaseURL, "HTTP_ADDRESS=127.0.0.1:0",
 	}, environ...))
-	return w, w.AwaitReady(t)
+	executor = w.AwaitReady(t)
+	return w, executor
 }

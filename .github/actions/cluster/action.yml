@@ -1,10 +1,8 @@
 name: cluster
-description: Terraform, and a Kubernetes cluster with two untainted nodes, for make infrastructure
+description: A Kubernetes cluster with two untainted nodes, for make infrastructure
 runs:
   using: composite
   steps:
-    - uses: hashicorp/setup-terraform@b9cd54a3c349d3f38e8881555d616ced269862dd # v3.1.2
-      with: { terraform_version: 1.11.4, terraform_wrapper: false }
     # GitHub's machines have cgroup v2, on which make kubernetes cannot start its own cluster.
     - shell: bash
       run: |
