@@ -8,6 +8,7 @@
 package ledger
 
 import (
+	"cmp"
 	"context"
 	_ "embed" // the statements
 	"errors"
@@ -21,7 +22,6 @@ import (
 
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/pgerr"
-	"github.com/kesita/platform/internal/dburl"
 )
 
 // Schema creates an empty ledger, for tests and the demo.
@@ -70,7 +70,8 @@ func Open(ctx context.Context, settings Settings) (*Ledger, error) {
 		return nil, fmt.Errorf("control ledger: %w", err)
 	}
 	config.MaxConns = Connections
-	dburl.LimitHosts(config.ConnConfig)
+	// The pool's default of two minutes would be spent on a lost host before the next is tried.
+	config.ConnConfig.ConnectTimeout = cmp.Or(config.ConnConfig.ConnectTimeout, settings.Timeout)
 	pool, err := pgxpool.NewWithConfig(context.WithoutCancel(ctx), config)
 	if err != nil {
 		return nil, fmt.Errorf("open control ledger pool: %w", err)
