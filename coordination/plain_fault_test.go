@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -201,10 +203,9 @@ func TestPlain_AParentGetsTheResultOfADiscardedChildsNextRun(t *testing.T) {
 	require.Equal(t, 1, a.runs("parent"))
 }
 
-func TestPlain_AnOutageIsNoResultOfATransaction(t *testing.T) {
-	t.Parallel()
-	d := fixture.Copy(t)
-	a := openPlain(t, sdkConfig(d))
+// dataSource returns a data source on a fenced pool.
+func (a *plainApp) dataSource(t *testing.T, d *fixture.Database, pool *pgxpool.Pool) *dbos.DataSource {
+	t.Helper()
 	// The owner lets the SDK create its tables, which differ between the SDK's releases.
 	owner, err := pgxpool.New(t.Context(), d.OwnerURL)
 	require.NoError(t, err)
@@ -214,8 +215,48 @@ func TestPlain_AnOutageIsNoResultOfATransaction(t *testing.T) {
 	d.Exec(t, d.OwnerURL, fmt.Sprintf(`select workflow_coordination.guard_table(('shop.' || tablename)::regclass)
 		from pg_tables where schemaname = 'shop' and tablename like '%%transaction_completion%%';
 		grant select, insert on all tables in schema shop to %s`, d.Worker.Name))
-	source, err := dbos.NewDataSource(a.sdk, a.pool, dbos.WithDataSourceSchema("shop"))
+	source, err := dbos.NewDataSource(a.sdk, pool, dbos.WithDataSourceSchema("shop"))
 	require.NoError(t, err)
+	return source
+}
+
+// The SDK returns the error of that lookup to the workflow without trying to record a checkpoint.
+func TestPlain_AnOutageInTheLookupOfATransactionIsNoResult(t *testing.T) {
+	t.Parallel()
+	d := fixture.Copy(t)
+	a := openPlain(t, sdkConfig(d))
+	config, err := pgxpool.ParseConfig(d.WorkerURL + "&sslmode=disable")
+	require.NoError(t, err)
+	var timesOut atomic.Bool
+	dial := config.ConnConfig.DialFunc
+	config.ConnConfig.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		if timesOut.Swap(false) {
+			<-ctx.Done()
+		}
+		return dial(ctx, network, address)
+	}
+	require.NoError(t, a.ConfigurePool(config))
+	pool, err := pgxpool.NewWithConfig(t.Context(), config)
+	require.NoError(t, err)
+	t.Cleanup(pool.Close)
+	source := a.dataSource(t, d, pool)
+	order := a.saga(func(ctx dbos.Context) error {
+		if a.count("charge"); a.runs("charge") == 1 {
+			pool.Reset()
+			timesOut.Store(true)
+		}
+		_, err := dbos.RunAsTransaction(ctx, source, func(context.Context, dbos.Tx) (int, error) { return 0, nil })
+		return err
+	})
+	require.Equal(t, "charged", resultOf(t, a.launch(t, order).start(t, order, "one")))
+	require.Equal(t, 2, a.runs("charge"))
+}
+
+func TestPlain_AnOutageIsNoResultOfATransaction(t *testing.T) {
+	t.Parallel()
+	d := fixture.Copy(t)
+	a := openPlain(t, sdkConfig(d))
+	source := a.dataSource(t, d, a.pool)
 	order := a.saga(func(ctx dbos.Context) error {
 		_, err := dbos.RunAsTransaction(ctx, source, func(ctx context.Context, tx dbos.Tx) (int, error) {
 			if _, err := tx.Exec(ctx, `insert into shop.orders (id) values ('one');`+a.cutOnce()); err != nil {

@@ -1,23 +1,8 @@
 package undocumented
 
-import (
-	"runtime"
-	"strings"
-)
-
 // LoadsSchedules tells a tracer of the SDK's pool whether its caller is the goroutine that loads the
 // schedules from the database. A process fires only the schedules that this goroutine has loaded.
 //
 // It relies on the name of one function. If that changed, a kept worker would fire schedules too.
 // The SDK gives every tick to the latest version and submits it once, so little harm would follow.
-func LoadsSchedules() bool {
-	var callers [24]uintptr
-	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
-	for more := true; more; {
-		var frame runtime.Frame
-		if frame, more = frames.Next(); strings.HasSuffix(frame.Function, "dbos.(*dbosContext).reconcileSchedules") {
-			return true
-		}
-	}
-	return false
-}
+func LoadsSchedules() bool { return isCalledBy("dbos.(*dbosContext).reconcileSchedules") }
