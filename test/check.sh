@@ -42,8 +42,9 @@ trap 'kill $(jobs -p) 2>/dev/null; exit 130' INT TERM
 # install ends the run if it fails, because the following stages would only fail for the same reason.
 install() { bash test/setup.sh "$@" || exit; }
 
+# Many tests of "library" wait for a deadline, which leaves the processors to the other stages.
 remaining_tests() {
-	stages library commands samples others documents
+	together library 'commands samples others documents'
 }
 
 ci() {
@@ -51,9 +52,8 @@ ci() {
 	install ci
 	stages style vulnerabilities
 	remaining_tests
-	stages compat
 	# The next stages hold real workers to deadlines, so the compiler runs before them and not beside them.
-	stages compiled
+	together compat compiled
 	# The failure tests start dozens of workers at once, and those of "processes" compile programs. Together they would starve each other.
 	together failures nemesis
 	together processes early
