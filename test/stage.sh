@@ -131,7 +131,8 @@ analysis)
 	nice -n 19 "${runner[@]}" -vet=off -p 2 -timeout 20m $analysis
 	;;
 containers)
-	"${runner[@]}" -vet=off -timeout 30m $containers
+	# The Dockerfile builds with the toolchain of releases, and its image is compared with one that the tests build themselves.
+	GOTOOLCHAIN="$(sed -n 's/^toolchain //p' go.mod)" "${runner[@]}" -vet=off -timeout 30m $containers
 	;;
 terraform)
 	# Two packages run at a time, with two tests each, because every test starts a provider and then mostly waits for it.
