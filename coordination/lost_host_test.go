@@ -2,6 +2,7 @@ package coordination_test
 
 import (
 	"context"
+	"database/sql"
 	"net/url"
 	"testing"
 	"time"
@@ -96,4 +97,14 @@ func TestLostHost_EarlyPoolsClientsAndAdoptionReachTheNextHost(t *testing.T) {
 		return err
 	})
 	require.NoError(t, group.Wait())
+}
+
+// The driver uses only the ConnConfig of an early pool, so none of the pool's hooks runs.
+func TestLostHost_AConnectionOfTheDriverOutlivesTheTimeToConnect(t *testing.T) {
+	_, both := withFirstHost(t, adopted(t))
+	db, err := sql.Open(coordination.DriverName, both+"&connect_timeout=3")
+	require.NoError(t, err)
+	defer func() { _ = db.Close() }()
+	_, err = db.ExecContext(t.Context(), `select pg_sleep(3.5)`)
+	require.NoError(t, err)
 }

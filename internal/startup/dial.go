@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
@@ -27,6 +28,15 @@ func LimitDial(config *pgxpool.Config) {
 		}
 		_ = conn.SetDeadline(time.Now().Add(limit)) // if this fails, so does the first read
 		return conn, nil
+	}
+	// Both hooks remove the deadline: ConnConfig may be used without its pool, and BeforeConnect may replace its hook.
+	opened := config.ConnConfig.AfterConnect
+	config.ConnConfig.AfterConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
+		defer func() { _ = conn.Conn().SetDeadline(time.Time{}) }()
+		if opened == nil {
+			return nil
+		}
+		return opened(ctx, conn)
 	}
 	welcome := config.AfterConnect
 	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
