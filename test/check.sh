@@ -52,7 +52,7 @@ ci() {
 	install ci
 	stages style vulnerabilities
 	remaining_tests
-	# The next stages hold real workers to deadlines, so the compiler runs before them and not beside them.
+	# The failure tests hold real workers to deadlines, so they are compiled here, before they begin.
 	together compat compiled
 	# The failure tests start dozens of workers at once, and those of "processes" compile programs. Together they would starve each other.
 	together failures nemesis

@@ -31,20 +31,7 @@ func CalledBySDK() bool {
 // committed in an earlier run. The SDK returns an error of that lookup to the workflow, and records nothing.
 //
 // It relies on the name of one function. If that changed, an outage could fail the workflow.
-func LooksUpTransaction() bool { return isCalledBy("dbos.(*DataSource).checkCompletion") }
-
-// isCalledBy reports whether a function whose name has this ending is among the nearest callers.
-func isCalledBy(function string) bool {
-	var callers [24]uintptr
-	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
-	for more := true; more; {
-		var frame runtime.Frame
-		if frame, more = frames.Next(); strings.HasSuffix(frame.Function, function) {
-			return true
-		}
-	}
-	return false
-}
+func LooksUpTransaction() bool { return calledFrom("dbos.(*DataSource).checkCompletion") }
 
 // FunctionOf returns the name of the function of package dbos to which a stack frame belongs, such
 // as "Send". The frame has the form "function:line".

@@ -5,4 +5,4 @@ package undocumented
 //
 // It relies on the name of one function. If that changed, a kept worker would fire schedules too.
 // The SDK gives every tick to the latest version and submits it once, so little harm would follow.
-func LoadsSchedules() bool { return isCalledBy("dbos.(*dbosContext).reconcileSchedules") }
+func LoadsSchedules() bool { return calledFrom("dbos.(*dbosContext).reconcileSchedules") }
