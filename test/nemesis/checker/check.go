@@ -122,8 +122,9 @@ func index(events []Event) *history {
 	for _, e := range events[1:] {
 		h.add(e)
 	}
+	// Two transactions can commit in the same microsecond. The rows of each must stay together.
 	slices.SortStableFunc(h.writes, func(a, b Event) int {
-		return cmp.Or(cmp.Compare(a.Commit, b.Commit), cmp.Compare(a.Serial, b.Serial))
+		return cmp.Or(cmp.Compare(a.Commit, b.Commit), cmp.Compare(a.Xid, b.Xid), cmp.Compare(a.Serial, b.Serial))
 	})
 	for _, w := range h.writes {
 		if w.Table != "executor" || w.New == nil || w.New.State == "active" && w.New.Vanished != "" { // an early end is no renewal

@@ -420,3 +420,12 @@ func TestAHistoryIsReadAsItWasWritten(t *testing.T) {
 		require.ErrorIs(t, err, ErrHistory)
 	}
 }
+
+func TestTwoTransactionsThatCommitInTheSameMicrosecondAreJudgedSeparately(t *testing.T) {
+	t.Parallel()
+	s := good()
+	s.write(11.5, "submit b", "", "workflow_status", "b", nil, workflow(succeeded, "", 0))
+	s.write(11.5, "submit b", "", "effect", "b#0", nil, &Row{})
+	s.find("submit b", "effect").Serial = s.find("recover A", "executor").Serial // between the rows of the takeover
+	require.Empty(t, Check(s.events).Violations)
+}
