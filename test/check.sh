@@ -8,7 +8,7 @@
 set -uo pipefail
 unset MAKEFLAGS
 
-export FAILURES="$PWD/test-results/failures" # test/harness/run appends to it
+export FAILURES="$PWD/test-results/failures" # test/harness/run and test/nemesis/start.sh append to it
 durations="$PWD/test-results/durations"
 mkdir -p test-results
 : >"$FAILURES"
