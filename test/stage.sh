@@ -26,10 +26,11 @@ samples='./worker/product/... ./worker/corpus/... ./worker/document/... ./cmd/pr
 # These take seconds, and fail when a page, an alert or a mutant no longer fits the code.
 documents='./test/documents ./test/documents/policy ./test/documents/alerts ./test/nemesis/mutants'
 
-# These tests of the first four lists are run by "slow" instead. They measure costs, create thousands of workflows, try every way to
-# weaken the fence, compile programs, or need setpriv.
+# These tests of the first four lists are run by "slow" instead. They measure costs or memory, create thousands of workflows, try
+# every way to weaken the fence, compile programs, or need setpriv.
 slow_tests='^Test(TheCostOf|AMigrationKilledAtAny|AFirstMigrationThatIsKilled|ABurstOf|AWeakenedGuardIsFoundByTrying|AHoleInTheFence'
-slow_tests+='|ServerTools_|ARealWorkerTellsOfWork|TheDocumentsOfASubfolder|.*HoweverBusy|Calendar_AgreesWithAClock)|^TestRecovery$/^TenThousand'
+slow_tests+='|ServerTools_|ARealWorkerTellsOfWork|TheDocumentsOfASubfolder|.*HoweverBusy|Calendar_AgreesWithAClock|ALargeValueNeedsAtMost)'
+slow_tests+='|^TestRecovery$/^TenThousand'
 # So are these packages. They parse the largest documents, start three servers, or step through a page in a browser.
 slow_packages='./test/failure/memory ./test/failure/scale ./test/documents/recovery'
 
@@ -104,7 +105,7 @@ compat)
 race)
 	# The console's tests need a browser, and those of the dev command start servers and workers.
 	packages=$(without './coordination/... ./worker/... ./cmd/kesita/command ./cmd/provider/...' "$sequential ./worker/operator/console ./worker/dev")
-	# The detector's own memory would count in the test of resident memory, which "library" runs.
+	# The detector's own memory would count in the test of resident memory, which "slow" runs.
 	"${runner[@]}" -race -vet=off -p 2 -skip '^TestALargeValueNeedsAtMost' -timeout 20m $packages
 	;;
 failures)
