@@ -88,8 +88,8 @@ func TestAStepThatIgnoresItsBudgetEndsTheProcessAndLeavesNothing(t *testing.T) {
 	open, returned := make(chan struct{}), make(chan struct{})
 	began := make(chan time.Time, 1)
 	workflow.Register(b, "shop.stubborn", func(ctx workflow.Context, _ string) (string, error) {
+		began <- time.Now() // the budget begins before the step's function does
 		return workflow.RunStep(ctx, "stubborn", func(context.Context) (string, error) {
-			began <- time.Now()
 			defer close(returned)
 			<-open
 			return "late", nil
