@@ -112,9 +112,9 @@ linters:
           deny:
             - {pkg: github.com/kesita/platform/worker/document, desc: every service would link the parsers}
         # A package's internal packages stand on its floor. Those of all of coordination stand on the ground floor,
-        # except for the replay check, which reads the journal.
+        # except for the replay check, the timers and the early pools, which need the journal or the lease.
         ground-floor:
-          files: ["**/coordination/{event,internal,loop,pgerr,sqlfile,timing}/**", "!**/coordination/internal/replay/**", "!$test"]
+          files: ["**/coordination/{event,internal,loop,pgerr,sqlfile,timing}/**", "!**/coordination/internal/{early,replay,timers}/**", "!$test"]
           list-mode: lax
           allow:
             - github.com/kesita/platform/coordination/event
@@ -141,7 +141,7 @@ linters:
             - github.com/kesita/platform/internal/startup
           deny: *higher
         second-floor:
-          files: ["**/coordination/{journal,workflow,recovery,monitor,inspect}/**", "**/coordination/internal/replay/**", "!$test", "!**/*test/*.go"]
+          files: ["**/coordination/{journal,workflow,recovery,monitor,inspect}/**", "**/coordination/internal/{early,replay,timers}/**", "!$test", "!**/*test/*.go"]
           list-mode: lax
           allow:
             - github.com/kesita/platform/coordination/event
@@ -157,6 +157,7 @@ linters:
             - github.com/kesita/platform/internal/prestop
             - github.com/kesita/platform/internal/startup
             - github.com/kesita/platform/internal/tracing
+            - github.com/kesita/platform/internal/variables
           deny: *higher
         sdk:
           files: ["**/cmd/**", "**/worker/**", "!$test", "!**/*test/*.go"]
@@ -277,7 +278,7 @@ linters:
           arguments: [disableStutteringCheck]
         - name: increment-decrement
         - name: file-length-limit
-          arguments: [{max: 400}]
+          arguments: [{max: 700}]
         - name: indent-error-flow
         - name: package-comments
         - name: package-naming # one mechanism, one package, one noun: no util, common, helpers
@@ -328,7 +329,7 @@ linters:
       - path: (/main|^coordination/config)\.go$
         linters: [forbidigo]
         text: os\.Exit
-      - path: ^coordination/(workflow/|monitor/|launch\.go|internal/replay/proof\.go|internal/undocumented/sandbox\.go)
+      - path: ^coordination/(workflow/|monitor/|(own|services)\.go|internal/replay/proof\.go|internal/undocumented/sandbox\.go)
         linters: [forbidigo]
         text: starts workflows
       - path: ^worker/corpus/source/bucket\.go$

@@ -14,16 +14,19 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dbos-inc/dbos-transact-golang/dbos"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/kesita/platform/coordination/event"
+	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/coordination/workflow"
 	"github.com/kesita/platform/internal/dburl"
+	"github.com/kesita/platform/internal/variables"
 )
 
 // Config configures one worker. Application, Version and DatabaseURL are required. Durations in
@@ -126,8 +129,8 @@ type Config struct {
 	// size below 2 is refused.
 	JournalConnections int32
 	// Environ is the environment, as NAME=value entries. The variables that begin with KESITA_
-	// are read from it. Variables such as DBOS__VMID, which would override the SDK's configuration, are
-	// refused. Default: os.Environ().
+	// are read from it, except that KESITA_LOG_FORMAT and early pools go by the process's own. Variables such
+	// as DBOS__VMID, which would override the SDK's configuration, are refused. Default: os.Environ().
 	Environ []string
 	// Exit is called with ExitRestart when Timing.ForcedExit (5 s) has passed since the watchdog
 	// tripped, even if the Runtime was shut down meanwhile; see [Runtime.Verdict]. Default:
@@ -138,6 +141,14 @@ type Config struct {
 
 // KeepForever is the value of [Config.Retention] that turns off the deletion of finished workflows.
 const KeepForever time.Duration = math.MaxInt64
+
+// NoDrain is the value of [Config.DrainTime] with which a stopping worker cancels its running steps
+// at once.
+const NoDrain time.Duration = -1
+
+// NoSilenceTakeover is the value of [Config.SilenceTime] with which a worker that is frozen, or whose
+// host is gone, keeps its work until its lease expires.
+const NoSilenceTakeover time.Duration = -1
 
 // Cancelled reports why [Config.Settle] was called, given the context of that call. It is true if
 // the workflow was cancelled or passed its deadline, and false if it was quarantined. A step of a
@@ -163,6 +174,30 @@ type Queue struct {
 	PerPartition int
 }
 
+// check returns a *journal.RequestError for the first field that the database cannot store, or for
+// a name to which no request could be submitted.
+func (q Queue) check() error {
+	if err := journal.CheckName("name", q.Name); err != nil {
+		return err
+	}
+	if q.Concurrency < 1 {
+		return journal.Invalid("concurrency", "must be at least 1")
+	}
+	if q.Concurrency > math.MaxInt32 {
+		return journal.TooLarge("concurrency", int64(q.Concurrency), math.MaxInt32, "workflows")
+	}
+	if q.WorkerConcurrency < 0 {
+		return journal.Invalid("concurrency of a worker", "must not be negative")
+	}
+	if q.PerPartition > math.MaxInt32 {
+		return journal.TooLarge("concurrency of a partition", int64(q.PerPartition), math.MaxInt32, "workflows")
+	}
+	return nil
+}
+
+// perWorker returns how many of the queue's workflows one worker may run.
+func (q Queue) perWorker() int { return min(cmp.Or(q.WorkerConcurrency, q.Concurrency), q.Concurrency) }
+
 const (
 	defaultJournalConnections = 20
 	controlConnections        = 5 // for lease checks and recovery scans
@@ -174,55 +209,6 @@ const (
 // configuration opens: 27 by default. Pools from [Runtime.OpenPool] and [NewPool] come on top.
 func (c Config) Connections() int32 {
 	return controlConnections + peerConnections + renewalConnections + cmp.Or(c.JournalConnections, defaultJournalConnections)
-}
-
-var applicationName = regexp.MustCompile(`^[a-z0-9_-]{3,256}$`)
-
-// Validate checks the configuration as [Open] does, with the defaults applied, but without
-// connecting to the database. It returns all problems as one joined error. Each matches
-// [ErrConfiguration], timing.ErrUnsafe or lease.ErrPlaintext. The error may name the database's
-// host, but never quotes DatabaseURL.
-func (c Config) Validate() error {
-	c = c.withDefaults()
-	var faults []error
-	if !applicationName.MatchString(c.Application) {
-		faults = append(faults, fmt.Errorf("%w: application name %q must match %s", ErrConfiguration, c.Application, applicationName))
-	}
-	if !applicationName.MatchString(c.Version) {
-		faults = append(faults, fmt.Errorf("%w: compatibility version %q must match %s", ErrConfiguration, c.Version, applicationName))
-	}
-	if connection, err := dburl.Parse(c.DatabaseURL); err == nil {
-		faults = append(faults, lease.CheckTransport(connection))
-	}
-	return errors.Join(slices.Concat(faults, c.commonFaults(), refuseOverrides(c.Environ))...)
-}
-
-// validateForSDK is Validate for NewContext. It accepts every name, version and URL that the SDK
-// accepts, and the SDK's variables for the application's ID and version.
-func (c Config) validateForSDK() error {
-	faults := c.commonFaults()
-	if err := journal.CheckText("application name", c.Application); err != nil {
-		faults = append(faults, fmt.Errorf("%w: %w", ErrConfiguration, err))
-	}
-	environ := slices.DeleteFunc(slices.Clone(c.Environ), func(entry string) bool {
-		return strings.HasPrefix(entry, "DBOS__APPVERSION=") || strings.HasPrefix(entry, "DBOS__APPID=")
-	})
-	return errors.Join(append(faults, refuseOverrides(environ)...)...)
-}
-
-func (c Config) commonFaults() []error {
-	faults := append(c.checkLimits(), c.checkSDK(), c.checkEarlier())
-	faults = append(faults, c.checkDrainTime(), c.checkSilenceTime(), c.checkReplay(), c.checkInstallationName())
-	if err := c.Timing.Validate(); err != nil {
-		faults = append(faults, err)
-	}
-	if err := c.Limits.Validate(); err != nil {
-		faults = append(faults, fmt.Errorf("%w: %w", ErrConfiguration, err))
-	}
-	if _, err := dburl.Parse(c.DatabaseURL); err != nil {
-		faults = append(faults, fmt.Errorf("%w: database url: %w", ErrConfiguration, pgerr.WithoutURL(err)))
-	}
-	return faults
 }
 
 func (c Config) withDefaults() Config {
@@ -239,8 +225,124 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// errOverride reports an environment variable that overrides the SDK's configuration.
-var errOverride = fmt.Errorf("%w: SDK override in the environment", ErrConfiguration)
+// settings are what a Config and its environment say together.
+type settings struct {
+	variables.Worker
+	// drain and silence are 0 if they are switched off.
+	drain, silence time.Duration
+}
+
+var applicationName = regexp.MustCompile(`^[a-z0-9_-]{3,256}$`)
+
+// Validate checks the configuration as [Open] does, with the defaults applied, but without
+// connecting to the database. It returns all problems as one joined error. Each matches
+// [ErrConfiguration], timing.ErrUnsafe or lease.ErrPlaintext. The error may name the database's
+// host, but never quotes DatabaseURL.
+func (c Config) Validate() error {
+	_, err := c.withDefaults().validate()
+	return err
+}
+
+func (c Config) validate() (settings, error) {
+	var faults []error
+	if !applicationName.MatchString(c.Application) {
+		faults = append(faults, fmt.Errorf("%w: application name %q must match %s", ErrConfiguration, c.Application, applicationName))
+	}
+	if !applicationName.MatchString(c.Version) {
+		faults = append(faults, fmt.Errorf("%w: compatibility version %q must match %s", ErrConfiguration, c.Version, applicationName))
+	}
+	if connection, err := dburl.Parse(c.DatabaseURL); err == nil {
+		faults = append(faults, lease.CheckTransport(connection))
+	}
+	s, common := c.readSettings()
+	return s, errors.Join(slices.Concat(faults, common, refuseOverrides(c.Environ))...)
+}
+
+// validateForSDK is validate for NewContext. It accepts every name, version and URL that the SDK
+// accepts, and the SDK's variables for the application's ID and version.
+func (c Config) validateForSDK() (settings, error) {
+	s, faults := c.readSettings()
+	if err := journal.CheckText("application name", c.Application); err != nil {
+		faults = append(faults, fmt.Errorf("%w: %w", ErrConfiguration, err))
+	}
+	environ := slices.DeleteFunc(slices.Clone(c.Environ), func(entry string) bool {
+		return strings.HasPrefix(entry, "DBOS__APPVERSION=") || strings.HasPrefix(entry, "DBOS__APPID=")
+	})
+	return s, errors.Join(append(faults, refuseOverrides(environ)...)...)
+}
+
+// readSettings reads the variables, and checks all that does not depend on the way of running.
+func (c Config) readSettings() (s settings, faults []error) {
+	s.Worker, faults = variables.ReadWorker(c.Environ)
+	faults = append(append(c.checkLimits(), c.checkSDK()), faults...)
+	s.Replay.WorkersMove = s.Replay.WorkersMove || c.MoveWorkflows
+	var name string
+	s.drain, name = chooseDuration(c.DrainTime, "DrainTime", s.DrainTime, variables.DrainTime, c.Timing.Drain())
+	if s.drain < 0 || s.drain > c.Timing.StepExecute {
+		faults = append(faults, fmt.Errorf("%w: %s must be a duration such as 90s, and at most the budget of a step, %s", ErrConfiguration, name, c.Timing.StepExecute))
+	}
+	s.silence, name = chooseDuration(c.SilenceTime, "SilenceTime", s.SilenceTime, variables.SilenceTime, timing.Silence)
+	if s.silence != 0 && (s.silence < timing.ShortestSilence || s.silence > timing.LongestLease) {
+		faults = append(faults, fmt.Errorf("%w: %s must be a duration from %s to %s, or 0s to switch it off", ErrConfiguration, name, timing.ShortestSilence, timing.LongestLease))
+	}
+	if err := c.Timing.Validate(); err != nil {
+		faults = append(faults, err)
+	}
+	if err := c.Limits.Validate(); err != nil {
+		faults = append(faults, fmt.Errorf("%w: %w", ErrConfiguration, err))
+	}
+	if _, err := dburl.Parse(c.DatabaseURL); err != nil {
+		faults = append(faults, fmt.Errorf("%w: database url: %w", ErrConfiguration, pgerr.WithoutURL(err)))
+	}
+	return s, faults
+}
+
+// chooseDuration returns a duration that is set by a field of Config or, if that is 0, by a variable,
+// and the name under which it was set. A field of -1 switches the feature off, and gives 0.
+func chooseDuration(field time.Duration, fieldName string, variable *time.Duration, variableName string, otherwise time.Duration) (_ time.Duration, name string) {
+	switch {
+	case field == -1:
+		return 0, fieldName
+	case field != 0:
+		return field, fieldName
+	case variable != nil:
+		return *variable, variableName
+	}
+	return otherwise, fieldName
+}
+
+// checkLimits returns an error for each value that is out of range. Each matches ErrConfiguration
+// and wraps a *journal.RequestError.
+func (c Config) checkLimits() (faults []error) {
+	add := func(err error) {
+		if err != nil {
+			faults = append(faults, fmt.Errorf("%w: %w", ErrConfiguration, err))
+		}
+	}
+	for _, q := range c.Queues {
+		if err := q.check(); err != nil {
+			add(fmt.Errorf("queue %.60q: %w", q.Name, err))
+		}
+	}
+	add(journal.CheckText("build version", c.BuildVersion))
+	add(journal.CheckText("build revision", c.BuildRevision))
+	if connections := cmp.Or(c.JournalConnections, defaultJournalConnections); connections < 2 {
+		add(journal.Invalid("JournalConnections", "must be at least 2, because the SDK keeps one connection for notifications"))
+	}
+	if c.Retention != 0 && c.Retention < c.Timing.RetentionEvery {
+		add(journal.Invalid("retention", "must be at least %s; coordination.KeepForever switches the deletion off", c.Timing.RetentionEvery))
+	}
+	return faults
+}
+
+// checkSDK refuses a release of the SDK that was not reviewed, unless the risk is accepted.
+func (c Config) checkSDK() error {
+	if err := undocumented.CheckRelease(); err != nil && !c.AcceptUnreviewedSDK {
+		return fmt.Errorf("%w: %w; build with a reviewed release, or accept the risk with coordination.WithUnreviewedSDK, "+
+			"Config.AcceptUnreviewedSDK or Service.AcceptUnreviewedSDK", ErrConfiguration, err)
+	}
+	return nil
+}
 
 // refuseOverrides returns an error for each variable that would override the SDK's configuration.
 // An overridden executor ID would no longer match the lease, and an overridden version would mix
@@ -257,4 +359,23 @@ func refuseOverrides(environ []string) []error {
 		}
 	}
 	return faults
+}
+
+const autoUpgradeUnsupported = "AutoUpgrade is not supported: it would move workflows that a live worker owns, without asking for its lease"
+
+// refuseAutoUpgrade returns an error if a workflow was registered with dbos.WithAutoUpgrade(true).
+func refuseAutoUpgrade(sdk dbos.Context) error {
+	if slices.ContainsFunc(dbos.ListRegisteredWorkflows(sdk), func(w dbos.WorkflowRegistryEntry) bool { return undocumented.AutoUpgrades(w) }) {
+		return fmt.Errorf("%w: %s; remove dbos.WithAutoUpgrade", ErrConfiguration, autoUpgradeUnsupported)
+	}
+	return nil
+}
+
+// concurrency returns the configured concurrency of each queue.
+func (c Config) concurrency() map[string]int {
+	limits := map[string]int{}
+	for _, q := range c.Queues {
+		limits[q.Name] = q.Concurrency
+	}
+	return limits
 }

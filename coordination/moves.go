@@ -6,38 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/google/uuid"
-
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/internal/replay"
-	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/loop"
-	"github.com/kesita/platform/coordination/recovery"
 )
-
-// WithMoveWorkflows makes this process move the unfinished work of versions that have no worker left to
-// its own version, if the work fits its code; see [Config.MoveWorkflows].
-func WithMoveWorkflows() Option { return func(c *Config) { c.MoveWorkflows = true } }
-
-// openMover returns a second Runtime for the command that moves work. It has a lease, because the fence
-// admits no write without one, but it never launches. It first takes over lost workers, whose workflows
-// could not be moved otherwise.
-func (r *Runtime) openMover(ctx context.Context) (*Runtime, error) {
-	mover := newRuntime(r.config)
-	id := r.identity
-	id.ExecutorID, id.Refused, id.Restrict = mover.identity.ExecutorID, mover.identity.Refused, nil
-	mover.identity = id
-	err := mover.open(ctx, mover.openControl, mover.acquire, func(ctx context.Context) error {
-		return recovery.NewLostWorkers(recovery.Config{
-			Journal: mover.journal, Timing: r.config.Timing, Log: mover.log, Scanned: func(time.Time) {},
-			EndSessions: func(ctx context.Context, lost uuid.UUID) (int, error) {
-				return mover.logins.EndSessions(ctx, mover.control, lost)
-			},
-		}).RunOnce(ctx)
-	})
-	return mover, err
-}
 
 // moves is the loop with which a worker of the current version moves the work of abandoned versions.
 type moves struct {
@@ -52,7 +25,7 @@ type moves struct {
 
 // newMoves returns the loop, or no service if this worker moves nothing.
 func (r *Runtime) newMoves() []loop.Service {
-	if !r.replay.WorkersMove || r.config.earlier() {
+	if !r.settings.Replay.WorkersMove || r.settings.Earlier {
 		return nil
 	}
 	m := &moves{r: r}
@@ -97,7 +70,7 @@ func (m *moves) candidates(ctx context.Context) ([]journal.Versioned, error) {
 	r, began := m.r, time.Now()
 	defer func() { m.listings = [2]time.Duration{m.listings[1], time.Since(began)} }()
 	versions, err := r.journal.AbandonedVersions(ctx, r.config.Application, r.config.Version)
-	versions = slices.DeleteFunc(versions, func(v string) bool { return slices.Contains(r.replay.Kept, v) })
+	versions = slices.DeleteFunc(versions, func(v string) bool { return slices.Contains(r.settings.Replay.Kept, v) })
 	if err != nil || len(versions) == 0 {
 		return nil, err
 	}
@@ -124,15 +97,4 @@ func (m *moves) candidates(ctx context.Context) ([]journal.Versioned, error) {
 	const most = 10_000
 	list = slices.DeleteFunc(list, func(w journal.Versioned) bool { return m.left[w.WorkflowID] != "" })
 	return list[:min(len(list), most)], nil
-}
-
-// warnOfUnsetVersion warns if each build of the application gets a version of its own, and nothing moves
-// the work of the previous one.
-func (r *Runtime) warnOfUnsetVersion(ctx context.Context) {
-	if r.plain != nil && r.plain.config.ApplicationVersion == "" && !slices.Contains(r.config.Environ, "DBOS__APPVERSION="+r.config.Version) &&
-		r.config.Version != undocumented.PatchingVersion && !r.replay.WorkersMove && !r.config.earlier() {
-		r.log.Warn(ctx, event.Startup, event.VersionUnset, slog.String("application_version", r.config.Version),
-			slog.String("advice", "each build gets a new version, so a deploy strands the unfinished workflows; "+
-				"set ApplicationVersion, or add coordination.WithMoveWorkflows()"))
-	}
 }

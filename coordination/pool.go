@@ -2,10 +2,14 @@ package coordination
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/kesita/platform/coordination/event"
+	"github.com/kesita/platform/coordination/internal/early"
+	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/pgerr"
 )
@@ -35,7 +39,7 @@ func NewPool(sdk context.Context, url string) (*pgxpool.Pool, error) {
 	}
 	// In an adopted database the fence admits every login, even one that may not ask whether it does.
 	if err = pool.Ping(sdk); err == nil {
-		if err = r.prove(sdk, pool); r.adopted && pgerr.Of(err) == pgerr.Permission {
+		if err = r.prove(sdk, pool); r.adoptedDatabase && pgerr.Of(err) == pgerr.Permission {
 			err = nil
 		}
 	}
@@ -43,7 +47,7 @@ func NewPool(sdk context.Context, url string) (*pgxpool.Pool, error) {
 		pool.Close()
 		return nil, err
 	}
-	r.plain.addPool(pool)
+	r.reportPool(businessPool, pool.Stat)
 	return pool, nil
 }
 
@@ -79,4 +83,111 @@ func (r *Runtime) configurePool(ctx context.Context, config *pgxpool.Config) err
 	lease.AddTracer(config.ConnConfig, r.identity.BusinessTracer)
 	r.noteFencedPool()
 	return nil
+}
+
+// OpenPool opens a pool of at most maxConns connections for the service's own tables. The database
+// refuses the pool's writes as soon as the lease has ended. Call OpenPool before Launch; Shutdown
+// closes the pool. [workflow.RunTransaction] uses the first pool that was opened, and without one
+// it shares the SDK's pool.
+//
+// The pool limits a statement to Timing.Statement (15 s), and a transaction to
+// Timing.Transaction (20 s) from its first write. For longer work, use [Runtime.ConfigurePool].
+//
+// url must have the same host, port and database as [Config.DatabaseURL], or the error matches
+// lease.ErrEndpoint. OpenPool connects at once, and returns an error if the fence does not admit
+// the login. A maxConns below 1 is an [ErrConfiguration].
+func (r *Runtime) OpenPool(ctx context.Context, url string, maxConns int32) (*lease.Pool, error) {
+	if maxConns < 1 {
+		return nil, fmt.Errorf("%w: %w", ErrConfiguration, journal.Invalid("maxConns", "must be at least 1"))
+	}
+	pool, err := lease.OpenPool(context.WithoutCancel(ctx), r.database, r.identity, url, maxConns)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.prove(ctx, pool); err != nil {
+		pool.Close()
+		return nil, err
+	}
+	r.pools = append(r.pools, pool)
+	r.reportPool(businessPool, pool.Stat)
+	r.noteFencedPool()
+	r.host.TransactIn(r.store(pool))
+	return pool, nil
+}
+
+// prove checks on a real session that the executor's ID reaches the server, and that the fence
+// admits the session's login.
+func (r *Runtime) prove(ctx context.Context, pool lease.Connection) error {
+	if err := lease.Verify(ctx, pool, r.identity.ExecutorID, r.config.Application); err != nil || r.Replaying() {
+		return err
+	}
+	err := lease.VerifyAdmission(ctx, pool, r.identity.ExecutorID)
+	if pgerr.Of(err) == pgerr.Fenced {
+		if _, checkErr := r.lease.Check(ctx); checkErr == nil {
+			return fmt.Errorf("%w that holds this lease: %w", lease.ErrNotWorker, err)
+		}
+	}
+	return err
+}
+
+// NewEarlyPool replaces pgxpool.New where the pool is opened before [NewContext]. The pool works at
+// once, as an ordinary one. From the moment that this process has a lease in the pool's database,
+// the pool is fenced like one of [NewPool], including the connections that are in use. When that
+// lease has ended, its writes are refused until the process acquires another.
+//
+// If the pool is given as dbos.Config.SystemDBPool, the SDK uses this very pool, so a data source on
+// it commits each transaction together with its checkpoint. As without Kesita, dbos.Shutdown then
+// closes it before DBOS 1.9. In every other case the caller must close it.
+//
+// If the process has several leases in the database, the pool belongs to the context whose
+// SystemDBPool it is, or else to the first that was created after it. The workflows of other
+// contexts get an error from it.
+func NewEarlyPool(ctx context.Context, url string) (*pgxpool.Pool, error) {
+	config, err := early.Parse(url)
+	if err != nil {
+		return nil, err
+	}
+	return NewEarlyPoolWithConfig(ctx, config)
+}
+
+// NewEarlyPoolWithConfig replaces pgxpool.NewWithConfig; see [NewEarlyPool]. The pool keeps the TLS
+// settings, dialer, hooks and tracer of config, which is not changed.
+func NewEarlyPoolWithConfig(ctx context.Context, config *pgxpool.Config) (*pgxpool.Pool, error) {
+	if config == nil || config.ConnConfig == nil || config.ConnConfig.RuntimeParams == nil {
+		return nil, fmt.Errorf("%w: NewEarlyPoolWithConfig needs a configuration from pgxpool.ParseConfig", ErrConfiguration)
+	}
+	return early.Open(ctx, config)
+}
+
+// DriverName replaces "pgx" in sql.Open, and in GORM's postgres.Config. The database handle works at
+// once, and is fenced as [NewEarlyPool] describes.
+const DriverName = "kesita"
+
+func init() { sql.Register(DriverName, early.Driver{}) } //nolint:gochecknoinits // database/sql finds drivers only by name
+
+// noteNoPool records that the worker has no fenced pool for the application's tables yet.
+func (r *Runtime) noteNoPool(ctx context.Context) error {
+	if !r.adoptedDatabase {
+		return nil
+	}
+	return r.lease.NoteFencedPool(ctx, false)
+}
+
+// noteFencedPool records that it has one now. A failure only causes a needless warning of doctor.
+func (r *Runtime) noteFencedPool() {
+	if !r.adoptedDatabase || r.Replaying() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), r.config.Timing.Connect)
+	defer cancel()
+	if err := r.lease.NoteFencedPool(ctx, true); err != nil {
+		r.log.Warn(ctx, event.Coordination, event.ObservationFailed, event.Fault(err))
+	}
+}
+
+// addLogin lets the worker end sessions with the rights of this pool's login.
+func (r *Runtime) addLogin(config *pgxpool.Config) {
+	if r.adoptedDatabase {
+		r.logins.Add(r.identity, config)
+	}
 }

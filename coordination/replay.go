@@ -3,17 +3,16 @@ package coordination
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"maps"
-	"net/http"
 	"os"
 	"runtime"
 	"slices"
+	"time"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
+	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/multitracer"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -22,63 +21,39 @@ import (
 	"github.com/kesita/platform/coordination/internal/replay"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
-	"github.com/kesita/platform/coordination/lease"
+	"github.com/kesita/platform/coordination/recovery"
 	"github.com/kesita/platform/coordination/workflow"
+	"github.com/kesita/platform/internal/variables"
 )
 
-// With the variable KESITA_REPLAY, a process runs the replay check in place of becoming a worker. It starts
-// as usual, so that it registers its workflows, but its Runtime has no lease and its pools are read-only.
-// The launch then checks the unfinished workflows, prints a report and ends the process.
-
-// ExitRefused is the exit status of a replay check that has found a workflow which does not fit, or of a
-// move that has left one behind.
-const ExitRefused = 65
-
-// ErrReplaying is the error of what a process cannot do while it only runs the replay check: send a request
-// through [Runtime.Transport], confirm a lease, or launch.
-var ErrReplaying = errors.New("this process only runs the replay check")
-
-// Replaying reports whether this process only runs the replay check, because KESITA_REPLAY is set. The check
-// runs the application's code up to the launch. Use Replaying to skip what must not happen then, such as
-// consuming messages from a broker.
-func (r *Runtime) Replaying() bool { return r.replay.Mode != "" }
-
-func (c Config) checkReplay() error {
-	if _, err := replay.ReadSettings(c.Environ); err != nil {
-		return fmt.Errorf("%w: %w", ErrConfiguration, err)
-	}
-	return nil
+// replayCheck is the mode of a process that has the variable KESITA_REPLAY, and so runs the replay check in
+// place of becoming a worker. It starts as usual, so that it registers its workflows, but its Runtime has no
+// lease and its pools are read-only. The launch then checks the unfinished workflows, prints a report and
+// ends the process.
+type replayCheck struct {
+	mode // that of the worker which the process would have become
+	r    *Runtime
 }
 
-// replaySettings returns the settings of a configuration that has been validated.
-func (c Config) replaySettings() replay.Settings {
-	s, _ := replay.ReadSettings(c.Environ)
-	s.WorkersMove = s.WorkersMove || c.MoveWorkflows
-	return s
+func (c replayCheck) launch(ctx context.Context) error { return c.r.launchReplay(ctx) }
+
+func (c replayCheck) shutdown(ctx context.Context) error { return c.r.discard(ctx) }
+
+// openForReplay is the start of a process that only checks. If the verdict belongs into the summary, so
+// does a failure to start.
+func (r *Runtime) openForReplay(ctx context.Context, first ...func(context.Context) error) error {
+	r.mode = replayCheck{r.mode, r}
+	r.identity.Restrict, r.identity.BusinessTracer = r.protect, multitracer.New(replay.Tracer{})
+	err := r.open(ctx, append(first, r.openControl, r.checkSchema, r.openSDKForReplay)...)
+	if err != nil && r.settings.Replay.VerdictInSummary {
+		r.config.Exit(r.report(nil, err))
+	}
+	return err
 }
 
 // protect makes a connection of a process that only checks read-only.
 func (r *Runtime) protect(config *pgx.ConnConfig) {
 	replay.Protect(config, func() { r.log.Warn(context.Background(), event.Startup, event.WriteSkipped) })
-}
-
-// protectEarly is protect for a pool that is opened before there is a Runtime.
-func protectEarly(config *pgxpool.Config) {
-	if s, _ := replay.ReadSettings(os.Environ()); s.Mode != "" { // NewContext reports an error
-		replay.Protect(config.ConnConfig, func() {})
-		lease.AddTracer(config.ConnConfig, replay.Tracer{})
-	}
-}
-
-// openForReplay is the start of a process that only checks. If the verdict belongs into the summary, so
-// does a failure to start.
-func (r *Runtime) openForReplay(ctx context.Context, first ...func(context.Context) error) error {
-	r.identity.Restrict, r.identity.BusinessTracer = r.protect, multitracer.New(replay.Tracer{})
-	err := r.open(ctx, append(first, r.openControl, r.checkSchema, r.openSDKForReplay)...)
-	if err != nil && r.replay.VerdictInSummary {
-		r.config.Exit(r.report(nil, err))
-	}
-	return err
 }
 
 func (r *Runtime) openSDKForReplay(ctx context.Context) error {
@@ -91,31 +66,20 @@ func (r *Runtime) openSDKForReplay(ctx context.Context) error {
 	if r.sdkPool, err = pgxpool.NewWithConfig(ctx, pool); err != nil {
 		return fmt.Errorf("open journal pool: %w", err)
 	}
-	config := dbos.Config{AppName: r.config.Application, ApplicationVersion: r.config.Version, DatabaseSchema: journal.Schema, EnablePatching: needsPatchingEnabled()}
-	if r.plain != nil {
-		config = r.plain.config
-	}
+	config := r.mode.sdkConfig()
 	config.SystemDBPool, config.SkipMigrations, config.Logger = r.sdkPool, true, slog.New(slog.DiscardHandler)
 	if r.sdk, err = dbos.NewContext(ctx, config); err != nil {
 		return fmt.Errorf("%w: %w", errSDK, err)
 	}
 	r.config.Version = dbos.GetApplicationVersion(r.sdk)
 	r.host = workflow.NewHost(workflow.HostConfig{Timing: r.config.Timing, Log: r.log, Limits: r.config.Limits})
-	r.host.Attach(r.sdk)
-	if err := r.openSandbox(); err != nil {
+	if err := r.attachSDK(); err != nil {
 		return err
 	}
 	return undocumented.InterceptLaunch(r.sdk, func() {
 		_ = r.launchReplay(r.sdk)
 		runtime.Goexit() // only if Config.Exit has returned
 	})
-}
-
-func (r *Runtime) openSandbox() (err error) {
-	if r.sandbox, err = undocumented.NewSandbox(r.sdk); err != nil {
-		return fmt.Errorf("%w: %w", ErrConfiguration, err)
-	}
-	return nil
 }
 
 // launchReplay runs the check or the move, and ends the process.
@@ -136,7 +100,7 @@ func (r *Runtime) runReplay(ctx context.Context, exited <-chan struct{}) ([]repl
 	if err != nil {
 		return nil, err
 	}
-	if r.replay.Mode == replay.Move {
+	if r.settings.Replay.Mode == variables.Move {
 		mover, err := r.openMover(ctx)
 		if err != nil {
 			return nil, err
@@ -150,47 +114,51 @@ func (r *Runtime) runReplay(ctx context.Context, exited <-chan struct{}) ([]repl
 	}
 	return survey.Run(ctx, slices.DeleteFunc(list, func(w journal.Versioned) bool {
 		if w.Version == r.config.Version || w.Version == "" { // work without a version goes to the current one
-			return r.replay.Mode == replay.Move
+			return r.settings.Replay.Mode == variables.Move
 		}
-		return slices.Contains(r.replay.Kept, w.Version)
+		return slices.Contains(r.settings.Replay.Kept, w.Version)
 	}))
+}
+
+// openMover returns a second Runtime for the command that moves work. It has a lease, because the fence
+// admits no write without one, but it never launches. It first takes over lost workers, whose workflows
+// could not be moved otherwise.
+func (r *Runtime) openMover(ctx context.Context) (*Runtime, error) {
+	mover := newRuntime(r.config, r.settings)
+	id := r.identity
+	id.ExecutorID, id.Refused, id.Restrict = mover.identity.ExecutorID, mover.identity.Refused, nil
+	mover.identity = id
+	err := mover.open(ctx, mover.openControl, mover.acquire, func(ctx context.Context) error {
+		return recovery.NewLostWorkers(recovery.Config{
+			Journal: mover.journal, Timing: r.config.Timing, Log: mover.log, Scanned: func(time.Time) {},
+			EndSessions: func(ctx context.Context, lost uuid.UUID) (int, error) {
+				return mover.logins.EndSessions(ctx, mover.control, lost)
+			},
+		}).RunOnce(ctx)
+	})
+	return mover, err
 }
 
 // newSurvey returns a survey with the workflows that are registered now. exited is replay.Config.Exited.
 func (r *Runtime) newSurvey(ctx context.Context, exited <-chan struct{}) (replay.Survey, error) {
-	config := replay.Config{SDK: r.sdk, Sandbox: r.sandbox, Managed: r.host.Knows, Exited: exited, NoProbes: r.replay.AcceptDoubts}
-	if r.plain != nil {
-		config.Serializer, config.Queues = r.plain.config.Serializer, dbos.ListenedQueues(r.sdk)
-	} else {
-		config.Queues = slices.Collect(maps.Keys(r.limits()))
-	}
+	config := replay.Config{SDK: r.sdk, Sandbox: r.sandbox, Managed: r.host.Knows, Exited: exited, NoProbes: r.settings.Replay.AcceptDoubts}
+	config.Serializer, config.Queues = r.mode.sdkConfig().Serializer, r.mode.queues()
 	checker, err := replay.NewChecker(ctx, config)
-	return replay.Survey{Checker: checker, Journal: r.journal, AcceptDoubts: r.replay.AcceptDoubts}, err
+	return replay.Survey{Checker: checker, Journal: r.journal, AcceptDoubts: r.settings.Replay.AcceptDoubts}, err
 }
 
 // report writes the report, and returns the exit status.
 func (r *Runtime) report(findings []replay.Finding, failure error) int {
 	out := cmp.Or[io.Writer](r.config.ReplayReport, os.Stdout)
-	passed, err := replay.Report{Settings: r.replay, Version: r.config.Version, Findings: findings, Err: failure}.Write(out)
+	passed, err := replay.Report{Settings: r.settings.Replay, Version: r.config.Version, Findings: findings, Err: failure}.Write(out)
 	switch {
 	case err != nil:
 		_, _ = fmt.Fprintln(os.Stderr, err)
 		return ExitInternal
-	case passed || r.replay.VerdictInSummary:
+	case passed || r.settings.Replay.VerdictInSummary:
 		return ExitClean
 	case failure != nil:
 		return Diagnose(failure).ExitCode
 	}
 	return ExitRefused
-}
-
-// refusingTransport is the transport of a process that only checks.
-type refusingTransport struct{ r *Runtime }
-
-// RoundTrip implements http.RoundTripper.
-func (t refusingTransport) RoundTrip(request *http.Request) (*http.Response, error) {
-	if request.Body != nil {
-		_ = request.Body.Close() // the contract of RoundTripper
-	}
-	return nil, t.r.ConfirmLease(request.Context())
 }

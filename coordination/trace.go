@@ -3,15 +3,8 @@ package coordination
 import (
 	"context"
 
-	"go.opentelemetry.io/otel/trace"
-
 	"github.com/kesita/platform/internal/tracing"
 )
-
-// WithTracerProvider sets [Config.TracerProvider].
-func WithTracerProvider(provider trace.TracerProvider) Option {
-	return func(c *Config) { c.TracerProvider = provider }
-}
 
 // TraceAttributes returns the workflow attributes that make a plain DBOS workflow continue the trace
 // of ctx. Pass them to dbos.WithWorkflowAttributes or dbos.WithEnqueueAttributes. The map is empty if

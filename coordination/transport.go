@@ -52,7 +52,7 @@ func (r *Runtime) Transport(next http.RoundTripper) http.RoundTripper {
 	if r.Replaying() {
 		return refusingTransport{r}
 	}
-	return confirmingTransport{r.confirmRequest, cutOffTransport{r.lease, next, r.notePlatformFault}}
+	return confirmingTransport{r.confirmRequest, cutOffTransport{r.lease, next, r.runs.noteFault}}
 }
 
 // ConfirmLease returns nil once the database confirms that at least Timing.OutboundMinimum (25 s)
@@ -69,7 +69,7 @@ func (r *Runtime) Transport(next http.RoundTripper) http.RoundTripper {
 // system.
 func (r *Runtime) ConfirmLease(ctx context.Context) error {
 	if r.Replaying() {
-		_ = r.runOf(ctx) // tells a replay that its code has tried
+		_ = r.runs.fenceOf(ctx) // tells a replay that its code has tried
 		return ErrReplaying
 	}
 	check, end := r.lease.BeginCall()
@@ -91,13 +91,13 @@ func (r *Runtime) confirm(ctx context.Context, check func(context.Context) (time
 	over, waited := ctx.Done(), false
 	defer func() {
 		if failed != nil && waited {
-			r.notePlatformFault(ctx, errUnconfirmed)
+			r.runs.noteFault(ctx, errUnconfirmed)
 		}
 	}()
 	for {
 		left, err := check(context.WithoutCancel(ctx))
 		switch {
-		case r.runOf(ctx).Ended():
+		case r.runs.fenceOf(ctx).Ended():
 			return runfence.ErrEnded
 		case err == nil && left >= r.config.Timing.OutboundMinimum():
 			return ctx.Err()
@@ -159,14 +159,6 @@ type cutOffTransport struct {
 	cutOff func(ctx context.Context, err error)
 }
 
-// notePlatformFault prevents the failure of a call that Kesita delayed or cancelled from being
-// recorded as the result of a plain DBOS step. Package workflow handles such errors by itself.
-func (r *Runtime) notePlatformFault(ctx context.Context, err error) {
-	if r.plain != nil {
-		r.plain.runs.Fault(ctx, err)
-	}
-}
-
 // RoundTrip implements http.RoundTripper.
 func (t cutOffTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Header.Get("Idempotency-Key") == "" {
@@ -217,4 +209,15 @@ func (t confirmingTransport) CloseIdleConnections() {
 // CloseIdleConnections forwards the call to the wrapped transport.
 func (t cutOffTransport) CloseIdleConnections() {
 	(&http.Client{Transport: t.next}).CloseIdleConnections()
+}
+
+// refusingTransport is the transport of a process that only checks.
+type refusingTransport struct{ r *Runtime }
+
+// RoundTrip implements http.RoundTripper.
+func (t refusingTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	if request.Body != nil {
+		_ = request.Body.Close() // the contract of RoundTripper
+	}
+	return nil, t.r.ConfirmLease(request.Context())
 }

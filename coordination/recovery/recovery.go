@@ -1,7 +1,7 @@
 // Package recovery moves or ends the work that has no worker. It is not meant for services. It has
 // four background tasks:
 //
-//   - [LostWorkers] takes over the workflows of lost workers.
+//   - [LostWorkers] takes over the workflows of lost workers. Start there to follow a takeover.
 //   - [Claims] returns strays, which this process has claimed but is not running.
 //   - [Quarantine] reports and settles the workflows that have lost their last attempt.
 //   - [Retention] deletes old finished workflows.

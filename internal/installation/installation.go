@@ -9,19 +9,11 @@ import (
 	_ "embed" // the queries
 	"errors"
 	"fmt"
-	"regexp"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/kesita/platform/coordination/sqlfile"
-)
-
-const (
-	// Variable names the installation of a process.
-	Variable = "KESITA_INSTALLATION"
-	// PreviousVariable names the installation from which a migration may take a database.
-	PreviousVariable = "KESITA_PREVIOUS_INSTALLATION"
+	"github.com/kesita/platform/internal/variables"
 )
 
 //go:embed queries.sql
@@ -40,7 +32,7 @@ type OtherError struct {
 
 func (e *OtherError) Error() string {
 	if e.Own == "" {
-		return fmt.Sprintf("%s belongs to the installation %q, and %s is not set; nothing was changed", e.Object, e.Owner, Variable)
+		return fmt.Sprintf("%s belongs to the installation %q, and %s is not set; nothing was changed", e.Object, e.Owner, variables.Installation)
 	}
 	return fmt.Sprintf("%s belongs to the installation %q, not to %q; nothing was changed", e.Object, e.Owner, e.Own)
 }
@@ -50,30 +42,10 @@ func (*OtherError) Unwrap() error { return ErrOther }
 // Hint says what to do.
 func (e *OtherError) Hint() string {
 	if e.Own == "" {
-		return fmt.Sprintf("check the database URL; if you do act for that installation, set %s=%s", Variable, e.Owner)
+		return fmt.Sprintf("check the database URL; if you do act for that installation, set %s=%s", variables.Installation, e.Owner)
 	}
 	return fmt.Sprintf("give each installation a database and logins of its own. To hand this one over on purpose, as after a restore, "+
-		"run the migration or kesita adopt once with %s=%s (docs/migrations.md)", PreviousVariable, e.Owner)
-}
-
-// Lookup returns the value of a variable among NAME=value entries, without the white space around it. The last entry counts.
-func Lookup(environ []string, variable string) (value string) {
-	for _, entry := range environ {
-		if rest, found := strings.CutPrefix(entry, variable+"="); found {
-			value = strings.TrimSpace(rest)
-		}
-	}
-	return value
-}
-
-var validName = regexp.MustCompile(`^[A-Za-z0-9._/-]{0,200}$`)
-
-// Validate returns an error unless the value of a variable is empty or can be an installation's name.
-func Validate(variable, name string) error {
-	if !validName.MatchString(name) {
-		return fmt.Errorf("%s must consist of at most 200 letters, digits and the characters . _ / -", variable)
-	}
-	return nil
+		"run the migration or kesita adopt once with %s=%s (docs/migrations.md)", variables.PreviousInstallation, e.Owner)
 }
 
 // Querier is a pool, a connection or a transaction.

@@ -13,6 +13,7 @@ import (
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/internal/installation"
 	"github.com/kesita/platform/internal/startup"
+	"github.com/kesita/platform/internal/variables"
 )
 
 // ForDevelopment is an option of coordination.NewContext for tests and a developer's machine. At
@@ -28,7 +29,7 @@ import (
 func ForDevelopment() coordination.Option {
 	return func(c *coordination.Config) {
 		c.Prepare = func(ctx context.Context, database *pgxpool.Config, application string) error {
-			own := Installation{Name: installation.Lookup(c.Environ, installation.Variable)}
+			own := Installation{Name: variables.Lookup(c.Environ, variables.Installation)}
 			_, err := adopt(ctx, database, Adoption{Application: application, Installation: own}, true)
 			return err
 		}

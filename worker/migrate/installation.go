@@ -12,6 +12,7 @@ import (
 	"github.com/kesita/platform/coordination"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/internal/installation"
+	"github.com/kesita/platform/internal/variables"
 )
 
 // Installation says for which environment, such as staging or production, a database is migrated or adopted. The first name is
@@ -31,13 +32,13 @@ type Installation struct {
 func (i Installation) resolve() (Installation, error) {
 	if i == (Installation{}) {
 		environ := os.Environ()
-		i = Installation{Name: installation.Lookup(environ, installation.Variable), Previous: installation.Lookup(environ, installation.PreviousVariable)}
+		i = Installation{Name: variables.Lookup(environ, variables.Installation), Previous: variables.Lookup(environ, variables.PreviousInstallation)}
 	}
-	if err := cmp.Or(installation.Validate(installation.Variable, i.Name), installation.Validate(installation.PreviousVariable, i.Previous)); err != nil {
+	if err := cmp.Or(variables.CheckInstallation(variables.Installation, i.Name), variables.CheckInstallation(variables.PreviousInstallation, i.Previous)); err != nil {
 		return Installation{}, fmt.Errorf("%w: %w", coordination.ErrConfiguration, err)
 	}
 	if i.Name == "" && i.Previous != "" {
-		return Installation{}, refuse(installation.PreviousVariable+" is set without "+installation.Variable, "name the installation that gets the database")
+		return Installation{}, refuse(variables.PreviousInstallation+" is set without "+variables.Installation, "name the installation that gets the database")
 	}
 	return i, nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kesita/platform/coordination"
 	"github.com/kesita/platform/internal/installation"
+	"github.com/kesita/platform/internal/variables"
 	"github.com/kesita/platform/test/harness/fixture"
 	"github.com/kesita/platform/test/harness/postgres"
 	"github.com/kesita/platform/worker/migrate"
@@ -251,7 +252,7 @@ func TestInstallation_GuardsAnAdoptedDatabase(t *testing.T) {
 		return migrate.Adoption{Application: "shop", Installation: migrate.Installation{Name: name, Previous: previous}}
 	}
 	start := func(application, name string, options ...coordination.Option) error {
-		options = append(options, func(c *coordination.Config) { c.Environ = []string{installation.Variable + "=" + name} })
+		options = append(options, func(c *coordination.Config) { c.Environ = []string{variables.Installation + "=" + name} })
 		sdk, err := coordination.NewContext(context.WithoutCancel(t.Context()), dbos.Config{AppName: application, ApplicationVersion: "v1", DatabaseURL: p.url, Logger: slog.New(slog.DiscardHandler)}, options...)
 		if err != nil {
 			return err

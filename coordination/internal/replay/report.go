@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/internal/variables"
 )
 
 // summarySize is what Kubernetes keeps of a container's last message, less a margin.
@@ -25,7 +26,7 @@ const (
 
 // Report is what a process that has checked or moved workflows tells its caller.
 type Report struct {
-	Settings Settings
+	Settings variables.Replay
 	// Version is the binary's.
 	Version  string
 	Findings []Finding
@@ -43,9 +44,9 @@ func (r Report) judge(f Finding) (word, reason string, refused bool) {
 		return held, "it fits, but a worker is running it; repeat the move when that worker has stopped", true
 	case f.Verdict == Elsewhere:
 		return string(f.Verdict), f.Reason, false
-	case f.Stopped && !accepted && r.Settings.Mode != Move:
+	case f.Stopped && !accepted && r.Settings.Mode != variables.Move:
 		return string(f.Verdict), f.Reason + " (it is parked or quarantined already, so this does not count)", false
-	case accepted && r.Settings.Mode == Gate && f.Version != "" && f.Version != r.Version && !r.Settings.WorkersMove && !f.Stopped:
+	case accepted && r.Settings.Mode == variables.Gate && f.Version != "" && f.Version != r.Version && !r.Settings.WorkersMove && !f.Stopped:
 		return stranded, "it fits, but its version would have no worker", true
 	}
 	return string(f.Verdict), f.Reason, !accepted
@@ -83,7 +84,7 @@ func (r Report) Write(out io.Writer) (passed bool, err error) {
 		return passed, nil
 	}
 	if err := os.WriteFile(r.Settings.Summary, []byte(r.summary(passed, refusals, ending)), 0o600); err != nil {
-		return false, fmt.Errorf("write %s: %w", SummaryVariable, err)
+		return false, fmt.Errorf("write %s: %w", variables.ReplaySummary, err)
 	}
 	return passed, nil
 }
@@ -105,10 +106,10 @@ func (r Report) ending(counts map[string]int, advice map[string]bool) string {
 		text += "For the misfits, change the code so that it fits, or give it a new version and keep workers of the old one until they have ended.\n"
 	}
 	if advice[string(Doubtful)] {
-		text += "If you know that the doubtful workflows fit, set " + DoubtfulVariable + "=accept.\n"
+		text += "If you know that the doubtful workflows fit, set " + variables.ReplayDoubtful + "=accept.\n"
 	}
 	if advice[stranded] {
-		text += "For the stranded workflows, let the new workers move them (" + MoveVariable + "=true), or keep workers of their version (" + KeptVariable + ").\n"
+		text += "For the stranded workflows, let the new workers move them (" + variables.MoveWorkflows + "=true), or keep workers of their version (" + variables.KeptVersions + ").\n"
 	}
 	return text
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kesita/platform/coordination/internal/replay"
 	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/internal/variables"
 )
 
 func finding(id string, verdict replay.Verdict) replay.Finding {
@@ -21,7 +22,7 @@ func finding(id string, verdict replay.Verdict) replay.Finding {
 func write(t *testing.T, r replay.Report) (passed bool, report, summary string) {
 	t.Helper()
 	var out strings.Builder
-	r.Settings = replay.Settings{Mode: replay.Gate, Summary: filepath.Join(t.TempDir(), "summary"), VerdictInSummary: true}
+	r.Settings = variables.Replay{Mode: variables.Gate, Summary: filepath.Join(t.TempDir(), "summary"), VerdictInSummary: true}
 	r.Version = "1"
 	passed, err := r.Write(&out)
 	require.NoError(t, err)

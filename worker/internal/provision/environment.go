@@ -7,13 +7,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kesita/platform/internal/installation"
+	"github.com/kesita/platform/internal/variables"
 	"github.com/kesita/platform/worker/migrate"
 )
 
 // InstallationOf returns the installation that the variables name.
 func InstallationOf(environ map[string]string) migrate.Installation {
-	return migrate.Installation{Name: strings.TrimSpace(environ[installation.Variable]), Previous: strings.TrimSpace(environ[installation.PreviousVariable])}
+	return migrate.Installation{Name: strings.TrimSpace(environ[variables.Installation]), Previous: strings.TrimSpace(environ[variables.PreviousInstallation])}
 }
 
 // nextURL begins a further URL of a list. A comma or a space alone may be part of one connection string.

@@ -1,38 +1,42 @@
-package coordination
+// Package timers wakes the workflows of package workflow, and fires their schedules, when the time has come.
+package timers
 
 import (
 	"context"
 	"sync/atomic"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
+	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/journal"
-	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/loop"
 	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/coordination/workflow"
 )
 
-// timers is the loop that handles everything that becomes due with time: the ends of sleeps,
+// Config configures Timers.
+type Config struct {
+	Journal *journal.Journal
+	Host    *workflow.Host
+	Timing  timing.Timing
+	Log     *event.Log
+	// NoSchedules is set in a worker that is kept for earlier work.
+	NoSchedules bool
+}
+
+// Timers is the loop that handles everything that becomes due with time: the ends of sleeps,
 // deadlines, schedules, and wake-ups that a commit missed. It runs once per polling interval, and
 // whenever a sleep ends. Logs call it "waking".
 //
 // The query that polls the peers also returns when the next workflow is due. While that is more
 // than a polling interval away, the loop needs no query of its own.
-type timers struct {
+type Timers struct {
 	*loop.Loop
-	journal      *journal.Journal
-	host         *workflow.Host
+	config       Config
 	poll, period time.Duration
-	// earlier is set in a worker that is kept for earlier work, which fires no schedule.
-	earlier bool
-	// handOver wakes the loop of handovers.
-	handOver func()
 	// idle is the time of the last poll of the peers, or nil unless that poll found nothing due
 	// within a polling interval.
 	idle atomic.Pointer[clockReading]
-	// planned is set while the timer of runSoon is pending. forced is set when it has fired, and
+	// planned is set while the timer of RunSoon is pending. forced is set when it has fired, and
 	// makes the next iteration query the database.
 	planned, forced atomic.Bool
 }
@@ -40,17 +44,18 @@ type timers struct {
 // clockReading is a reading of the database's clock, and one of this process's clock just after it.
 type clockReading struct{ database, local time.Time }
 
-func (r *Runtime) newTimers() *timers {
-	w := &timers{journal: r.journal, host: r.host, poll: r.config.Timing.QueuePoll, earlier: r.config.earlier(), handOver: r.handovers.Wake}
-	w.Loop = loop.New(func() time.Duration { return w.period }, loop.Lasting(r.log, "waking", r.config.Timing.Blind(), w.runOnce))
+// New returns the loop. Call Start to run it.
+func New(config Config) *Timers {
+	w := &Timers{config: config, poll: config.Timing.QueuePoll}
+	w.Loop = loop.New(func() time.Duration { return w.period }, loop.Lasting(config.Log, "waking", config.Timing.Blind(), w.runOnce))
 	return w
 }
 
-// runSoon makes the loop query the database after timing.FruitlessPause, whatever the last poll of
+// RunSoon makes the loop query the database after timing.FruitlessPause, whatever the last poll of
 // the peers found. It is called when a workflow has begun to wait. If the awaited message or result
 // was committed concurrently, neither transaction saw the other, and only this loop can wake the
 // workflow.
-func (w *timers) runSoon() {
+func (w *Timers) RunSoon() {
 	if !w.planned.Swap(true) {
 		time.AfterFunc(timing.FruitlessPause, func() {
 			w.planned.Store(false)
@@ -60,13 +65,8 @@ func (w *timers) runSoon() {
 	}
 }
 
-// pollPeers implements lease.PeersConfig.Look. It also notes whether anything is due, or is to be
-// handed over.
-func (w *timers) pollPeers(ctx context.Context, session *pgx.Conn) ([]lease.Peer, error) {
-	seen, err := w.journal.Outlook(ctx, session)
-	if seen.Handover {
-		w.handOver()
-	}
+// Note takes the result of a poll of the peers, which says whether anything is due.
+func (w *Timers) Note(seen journal.Outlook, err error) {
 	switch {
 	case err != nil, w.poll <= timing.Look: // this loop runs more often than the peers are polled
 		w.idle.Store(nil)
@@ -75,26 +75,25 @@ func (w *timers) pollPeers(ctx context.Context, session *pgx.Conn) ([]lease.Peer
 	case w.idle.Swap(nil) != nil:
 		w.Wake()
 	}
-	return seen.Peers, err
 }
 
-func (w *timers) runOnce(ctx context.Context) error {
+func (w *Timers) runOnce(ctx context.Context) error {
 	w.period = w.poll
 	now, err := w.wakeDue(ctx)
-	if err == nil && !w.earlier {
-		_, err = w.host.Tick(ctx, now)
+	if err == nil && !w.config.NoSchedules {
+		_, err = w.config.Host.Tick(ctx, now)
 	}
 	return err
 }
 
 // wakeDue wakes the workflows that are due, and returns the database's time.
-func (w *timers) wakeDue(ctx context.Context) (time.Time, error) {
+func (w *Timers) wakeDue(ctx context.Context) (time.Time, error) {
 	const mostRuns = 20 // per polling interval, however many sleeps end
 	began := time.Now()
 	if idle := w.idle.Load(); !w.forced.Swap(false) && idle != nil && began.Sub(idle.local) < w.poll {
 		return idle.database.Add(began.Sub(idle.local)), nil
 	}
-	now, next, err := w.journal.Attend(ctx)
+	now, next, err := w.config.Journal.Attend(ctx)
 	if err == nil && next != nil && next.Sub(now) < w.poll {
 		w.period = min(w.poll, time.Since(began)+max(next.Sub(now), w.poll/mostRuns))
 	}

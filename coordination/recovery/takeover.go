@@ -7,19 +7,31 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
 
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/loop"
 	"github.com/kesita/platform/coordination/pgerr"
+	"github.com/kesita/platform/coordination/timing"
 )
 
 // scanLimit is the maximum number of executors that one scan takes over.
 const scanLimit = 100
 
-// LostWorkers scans every Timing.Scan for executors whose lease has ended, and puts their workflows
-// back into the queues. There is no leader: a scan skips the executors that another worker's scan
-// has locked.
+// LostWorkers takes over the workflows of lost workers. Every takeover begins here, in one of three ways:
+//
+//   - A lease has expired, or was released or revoked. [LostWorkers.RunOnce] finds it, every Timing.Scan.
+//   - A peer has no session any more. [LostWorkers.WatchPeers] notices that, and calls [LostWorkers.TakeVanished].
+//   - A peer has fallen silent. WatchPeers calls [LostWorkers.TakeSilent].
+//
+// All three end in takeOver, which has the database revoke the lease and put the workflows back into their
+// queues, in one transaction. That is recover_executor in journal/sql/recovery_takeover.sql, which also
+// decides who loses an attempt. The conditions for the two early ways are in recovery_early.sql and
+// lease/sql/silence.sql.
+//
+// There is no leader: a scan skips the executors that another worker's scan has locked.
 type LostWorkers struct {
 	*loop.Loop
 	config Config
@@ -40,6 +52,33 @@ func NewLostWorkers(config Config) *LostWorkers {
 		}
 	})
 	return l
+}
+
+// Watch configures [LostWorkers.WatchPeers].
+type Watch struct {
+	Lease   *lease.Lease
+	Journal *journal.Journal
+	// MayVanish and Silence say when the peers may take this worker over early; see lease.PeersConfig.
+	MayVanish bool
+	Silence   time.Duration
+	// Polled is called with the result of each poll, which reads more than the peers to save a round trip.
+	Polled func(journal.Outlook, error)
+}
+
+// WatchPeers returns the loop that polls the peers twice a second, and takes over a lost one without
+// waiting for the next scan. Call Start to run it.
+func (l *LostWorkers) WatchPeers(w Watch) *lease.Peers {
+	return w.Lease.NewPeers(lease.PeersConfig{
+		Ended: l.Wake, Vanished: l.TakeVanished, Silent: l.TakeSilent, MayVanish: w.MayVanish, Silence: w.Silence,
+		Look: func(ctx context.Context, session *pgx.Conn) ([]lease.Peer, error) {
+			seen, err := w.Journal.Outlook(ctx, session)
+			w.Polled(seen, err)
+			return seen.Peers, err
+		},
+		Predecessors: func(ctx context.Context, session *pgx.Conn) ([]uuid.UUID, error) {
+			return w.Journal.Predecessors(ctx, session)
+		},
+	})
 }
 
 // RunOnce scans once. If the takeover of one executor fails, that is logged and does not delay the
@@ -81,7 +120,8 @@ func (l *LostWorkers) scan(ctx context.Context, began time.Time) error {
 		case r.Recovered():
 			l.report(ctx, reasonFor(r.Cause), executor, r)
 			// If the next scan finds the executor again, some of its workflows were locked.
-			if blocked[executor] = cmp.Or(l.blocked[executor], time.Now()); r.Cause != "released" && time.Since(blocked[executor]) > l.config.Timing.Transaction {
+			blocked[executor] = cmp.Or(l.blocked[executor], time.Now())
+			if r.Cause != "released" && time.Since(blocked[executor]) > l.config.Timing.Transaction {
 				l.endSessions(ctx, executor, false)
 			}
 		default:
@@ -138,6 +178,40 @@ func (f lazyIDs) LogValue() slog.Value { return slog.AnyValue(f()) }
 // database declines, the executor is taken over when its lease expires.
 func (l *LostWorkers) TakeVanished(ctx context.Context, executor uuid.UUID) {
 	l.takeEarly(ctx, executor, l.config.Journal.RecoverVanished)
+}
+
+// TakeSilent takes over an executor early, because it has begun no statement for too long. It ends the
+// executor's lease, and then its sessions, whose open transactions would hold the takeover up. If the
+// database declines, the executor keeps both. Whatever fails after that is left to the scans.
+func (l *LostWorkers) TakeSilent(ctx context.Context, executor uuid.UUID) {
+	if l.config.ExpireSilent == nil {
+		return
+	}
+	expired, err := l.config.ExpireSilent(ctx, executor)
+	if err != nil && ctx.Err() == nil {
+		l.config.Log.Warn(ctx, event.Recovery, event.ScanFailed, lostID(executor), event.Fault(err))
+	}
+	if !expired {
+		return
+	}
+	defer l.Wake()
+	ended, err := l.config.EndSessions(ctx, executor)
+	attrs := []slog.Attr{lostID(executor), slog.Int("sessions_ended", ended)}
+	if err != nil {
+		attrs = append(attrs, event.Fault(err))
+	}
+	l.config.Log.Warn(ctx, event.Recovery, event.PeerSilent, attrs...)
+	// A session that was told to end keeps its locks for a moment.
+	for range timing.Vanished / timing.SessionEnd {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(timing.SessionEnd):
+		}
+		if l.takeEarly(ctx, executor, l.config.Journal.Recover) {
+			return
+		}
+	}
 }
 
 // takeEarly is takeOver for an executor whose lease is ended by a guess. It reports whether there is

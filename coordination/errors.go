@@ -3,18 +3,19 @@ package coordination
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"time"
 
 	"github.com/cenkalti/backoff/v5"
 
+	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/pgerr"
-
-	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/internal/installation"
+	"github.com/kesita/platform/internal/variables"
 )
 
 // Exit codes of a worker. The numbers are taken from sysexits.h.
@@ -38,13 +39,35 @@ const (
 	ExitConfiguration = 78
 )
 
+// ExitRefused is the exit status of a replay check that has found a workflow which does not fit, or of a
+// move that has left one behind.
+const ExitRefused = 65
+
+// ErrConfiguration marks an error in the configuration, which retrying cannot fix. Match it with
+// errors.Is.
+var ErrConfiguration = variables.ErrConfiguration
+
+// ErrNotClean is returned by [Runtime.Shutdown] when it left the lease to expire instead of
+// releasing it. No work is lost, but peers may take over later than after a clean shutdown.
+var ErrNotClean = errors.New("shutdown was not clean")
+
+// ErrNotDrained is returned by [Drain] and [Runtime.Drain] if steps are still running. No work is
+// lost: the shutdown that follows cancels those steps, and another worker runs them again.
+var ErrNotDrained = errors.New("steps are still running")
+
+// ErrReplaying is the error of what a process cannot do while it only runs the replay check: send a request
+// through [Runtime.HTTPClient], confirm a lease, or launch.
+var ErrReplaying = errors.New("this process only runs the replay check")
+
 // errSDK marks a failure of the SDK's own start-up. The SDK hides the cause, but the permanent
 // causes have been ruled out by then, so the start is retried.
 var errSDK = errors.New("start sdk")
 
-// ErrConfiguration marks an error in the configuration, which retrying cannot fix. Match it with
-// errors.Is.
-var ErrConfiguration = errors.New("invalid configuration")
+// errOverride reports an environment variable that overrides the SDK's configuration.
+var errOverride = fmt.Errorf("%w: SDK override in the environment", ErrConfiguration)
+
+// errOverBudget reports that work was still running when the time for the shutdown ran out.
+var errOverBudget = errors.New("the budget of the stop is used up")
 
 // Diagnosis says how to react to a start-up error. [Diagnose] returns it.
 type Diagnosis struct {

@@ -5,63 +5,20 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
 
 	"github.com/kesita/platform/coordination/event"
+	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/loop"
 	"github.com/kesita/platform/coordination/monitor"
 	"github.com/kesita/platform/coordination/recovery"
 )
-
-// Launch starts the worker. From then on it claims workflows from its queues, takes over the work
-// of lost workers, and checks its own progress. Register all workflows and schedules first. Launch
-// returns once the worker is running, and cancelling ctx afterwards does not stop it.
-//
-// If a registration was refused, the error matches [ErrConfiguration]. After any error, call
-// [Runtime.Shutdown] to release the lease; [Diagnose] says whether a new Runtime may succeed. For a
-// Runtime from [NewContext], Launch calls dbos.Launch.
-//
-// With the variable KESITA_REPLAY, Launch runs the replay check instead, and ends the process through
-// [Config.Exit]; see [Runtime.Replaying].
-func (r *Runtime) Launch(ctx context.Context) error {
-	if err := r.checkRegistration(); err != nil {
-		return err
-	}
-	if r.Replaying() {
-		return r.launchReplay(ctx)
-	}
-	if r.plain != nil {
-		return dbos.Launch(r.sdk)
-	}
-	queues, err := r.declare(ctx)
-	if err != nil {
-		return err
-	}
-	dbos.ListenQueues(r.sdk, queues...)
-	if err := dbos.Launch(r.sdk); err != nil {
-		return fmt.Errorf("%w: launch: %w", errSDK, err)
-	}
-	r.begin(ctx, queues)
-	return nil
-}
-
-// checkRegistration returns an error if a call of workflow.Register was refused, or cannot work
-// with the application's configuration.
-func (r *Runtime) checkRegistration() error {
-	if err := r.host.Check(); err != nil {
-		return fmt.Errorf("%w: %w", ErrConfiguration, err)
-	}
-	if r.plain != nil && r.plain.config.Serializer != nil && len(r.host.Names()) > 0 {
-		return fmt.Errorf("%w: workflow.Register cannot be used with a custom Serializer: its workflows are stored as JSON", ErrConfiguration)
-	}
-	return refuseAutoUpgrade(r.sdk)
-}
 
 // declare records this worker's workflows, queues and schedules in the database, and returns the
 // names of the queues to poll. It is safe to call again after an error.
@@ -105,27 +62,21 @@ func (r *Runtime) declare(ctx context.Context) (queues []string, err error) {
 	return queues, nil
 }
 
-// limits returns the configured concurrency of each queue.
-func (r *Runtime) limits() map[string]int {
-	limits := map[string]int{}
-	for _, q := range r.config.Queues {
-		limits[q.Name] = q.Concurrency
+// declareRole records the schedules that the worker fires, its retention period, and whether it is
+// kept for earlier work.
+func (r *Runtime) declareRole(ctx context.Context) error {
+	var schedules []string
+	var definitions []journal.ScheduleDefinition
+	if !r.settings.Earlier {
+		schedules, definitions = r.host.Schedules(), r.host.ScheduleDefinitions()
 	}
-	return limits
-}
-
-// begin starts the background services and reports the worker as started. It is called when the SDK
-// is launched.
-func (r *Runtime) begin(ctx context.Context, queues []string) {
-	r.warnOfIgnoredLimits(ctx)
-	r.warnOfUnreviewedSDK(ctx)
-	r.warnOfUnsetVersion(ctx)
-	r.startServices(context.WithoutCancel(ctx))
-	r.launched = true
-	r.health.Launched(r.Readiness())
-	r.log.Info(ctx, event.Startup, event.Started, slog.String("application", r.config.Application),
-		slog.String("application_version", r.config.Version), slog.String("version", r.config.BuildVersion),
-		slog.String("revision", r.config.BuildRevision), slog.Any("queues", queues))
+	if err := r.journal.Declare(ctx, schedules, r.retention()); err != nil {
+		return err
+	}
+	if err := r.journal.DefineSchedules(ctx, definitions); err != nil {
+		return err
+	}
+	return r.journal.DeclareRole(ctx, r.settings.Earlier)
 }
 
 // retention returns how long this worker keeps finished workflows.
@@ -133,11 +84,42 @@ func (r *Runtime) retention() time.Duration {
 	return cmp.Or(r.config.Retention, r.config.Timing.Retention)
 }
 
+// begin starts the background services and reports the worker as started. It is called when the SDK
+// is launched, with r.mu held. watch and more are what the mode adds to the monitors and the services.
+func (r *Runtime) begin(ctx context.Context, queues []string, watch monitor.Config, more ...loop.Service) {
+	r.warnOfIgnoredLimits(ctx)
+	r.warnOfUnreviewedSDK(ctx)
+	r.startServices(context.WithoutCancel(ctx), watch, more)
+	r.launched = true
+	r.health.Launched(r.Readiness())
+	r.log.Info(ctx, event.Startup, event.Started, slog.String("application", r.config.Application),
+		slog.String("application_version", r.config.Version), slog.String("version", r.config.BuildVersion),
+		slog.String("revision", r.config.BuildRevision), slog.Any("queues", queues))
+}
+
+// warnOfIgnoredLimits logs each negative limit per partition. It is not refused, because earlier
+// releases accepted it as no limit.
+func (r *Runtime) warnOfIgnoredLimits(ctx context.Context) {
+	for _, q := range r.config.Queues {
+		if q.PerPartition < 0 {
+			warning := fmt.Sprintf("the limit per partition of the queue %q is negative, and is ignored", q.Name)
+			r.log.Warn(ctx, event.Startup, event.VariableSuspect, slog.String("warning", warning))
+		}
+	}
+}
+
+// warnOfUnreviewedSDK logs the risk that the configuration has accepted.
+func (r *Runtime) warnOfUnreviewedSDK(ctx context.Context) {
+	if err := undocumented.CheckRelease(); err != nil {
+		r.log.Warn(ctx, event.Startup, event.VariableSuspect, slog.String("warning", err.Error()))
+	}
+}
+
 // startServices starts the worker's background loops. The lease renewal and the watchdog are
 // already running.
-func (r *Runtime) startServices(ctx context.Context) {
+func (r *Runtime) startServices(ctx context.Context, watch monitor.Config, more []loop.Service) {
 	lost := recovery.Config{
-		Journal: r.journal, Host: r.runs(), Settle: r.config.Settle, Timing: r.config.Timing, Log: r.log, ExpireSilent: r.journal.ExpireSilent,
+		Journal: r.journal, Host: r.runs, Settle: r.config.Settle, Timing: r.config.Timing, Log: r.log, ExpireSilent: r.journal.ExpireSilent,
 		EndSessions: func(ctx context.Context, executor uuid.UUID) (int, error) {
 			return r.logins.EndSessions(ctx, r.control, executor)
 		},
@@ -145,21 +127,13 @@ func (r *Runtime) startServices(ctx context.Context) {
 		Scanned:  func(began time.Time) { r.watchdog.Progress(partScan, began) },
 	}
 	lost.Timing.Retention = r.retention()
-	watch := monitor.Config{
-		Journal: r.journal, Host: r.runs(), Limits: r.limits(), Polls: r.polls.Polls, Timing: r.config.Timing, Log: r.log, Trip: r.tripUnlessLockedOut,
-	}
-	if r.plain != nil {
-		watch.Served, watch.InPlainStep = r.plain.queues.Served, r.runs().InPlainStep
-	}
+	watch.Journal, watch.Host, watch.Limits, watch.Polls = r.journal, r.runs, r.config.concurrency(), r.polls.Polls
+	watch.Timing, watch.Log, watch.Trip = r.config.Timing, r.log, r.tripUnlessLockedOut
 	r.watchdog.Watch(partScan, event.ScanStalled)
 	r.watchdog.Watch(partProbe, event.ProbeStalled)
 	scan := recovery.NewLostWorkers(lost)
-	r.peers = loop.Group{r.lease.NewPeers(lease.PeersConfig{
-		Look: r.timers.pollPeers, Ended: scan.Wake, Vanished: scan.TakeVanished, Silent: scan.TakeSilent,
-		MayVanish: !r.config.NoEarlyTakeover, Silence: r.config.silenceTime(),
-		Predecessors: func(ctx context.Context, session *pgx.Conn) ([]uuid.UUID, error) {
-			return r.journal.Predecessors(ctx, session)
-		},
+	r.peers = loop.Group{scan.WatchPeers(recovery.Watch{
+		Lease: r.lease, Journal: r.journal, MayVanish: !r.config.NoEarlyTakeover, Silence: r.settings.silence, Polled: r.polled,
 	})}
 	r.services = loop.Group{
 		scan,
@@ -178,18 +152,18 @@ func (r *Runtime) startServices(ctx context.Context) {
 		monitor.NewHungWorkflows(watch),
 		duringDrain{loop.New(loop.Every(r.config.Timing.Summary), r.summarise)},
 	}
-	if r.plain != nil && r.plain.shared != nil {
-		r.services = append(r.services, loop.New(loop.Every(r.config.Timing.QueuePoll), r.plain.excuseFullPool))
-	}
-	if r.plain != nil {
-		r.services = append(r.services, r.plain.queues, duringDrain{r.plain.waits})
-	} else {
-		r.services = append(r.services, duringDrain{r.sdkWaits})
-	}
-	r.services = append(r.services, r.newMoves()...)
+	r.services = slices.Concat(r.services, more, r.newMoves())
 	r.services.Start(ctx)
 	r.peers.Start(ctx)
 	r.handovers.Start(ctx)
+}
+
+// polled passes on what else the poll of the peers has read.
+func (r *Runtime) polled(seen journal.Outlook, err error) {
+	if seen.Handover {
+		r.handovers.Wake()
+	}
+	r.timers.Note(seen, err)
 }
 
 // summarise logs the periodic heartbeat line. Monitoring counts live workers by it, and raises an
@@ -197,11 +171,38 @@ func (r *Runtime) startServices(ctx context.Context) {
 func (r *Runtime) summarise(ctx context.Context) {
 	attrs := []slog.Attr{
 		slog.String("application", r.config.Application), slog.String("application_version", r.config.Version),
-		slog.Int("active_workflows", len(r.runs().Active())),
+		slog.Int("active_workflows", len(r.runs.Active())),
 		slog.Int64("lease_left_ms", time.Until(r.lease.Deadline()).Milliseconds()),
 	}
 	for name, age := range r.watchdog.Ages() {
 		attrs = append(attrs, slog.Int64(name+"_age_ms", age.Milliseconds()))
 	}
 	r.log.Info(ctx, event.Coordination, event.LeaseActive, attrs...)
+}
+
+// lockedOut reports whether one of this worker's statements on the journal is waiting for a lock,
+// such as that of a migration or of an application's long transaction. A restart would not help
+// such a worker, and would cost its workflows an attempt.
+func (r *Runtime) lockedOut(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, r.config.Timing.Statement)
+	defer cancel()
+	waits, err := r.journal.WaitsForLock(ctx)
+	return err == nil && waits
+}
+
+// excuseLockWaits counts waiting for a lock as progress of a probe or a scan that is late. The
+// renewals have no such excuse.
+func (r *Runtime) excuseLockWaits(ctx context.Context) {
+	ages, asked := r.watchdog.Ages(), time.Now()
+	if max(ages[partProbe], ages[partScan]) > r.config.Timing.Probe+r.config.Timing.Scan && r.lockedOut(ctx) {
+		r.watchdog.Progress(partProbe, asked)
+		r.watchdog.Progress(partScan, asked)
+	}
+}
+
+// tripUnlessLockedOut trips the watchdog, except for a queue whose polls are waiting for a lock.
+func (r *Runtime) tripUnlessLockedOut(reason event.Reason, attrs ...slog.Attr) {
+	if reason != event.QueueStalled || !r.lockedOut(context.Background()) {
+		r.watchdog.Trip(reason, attrs...)
+	}
 }

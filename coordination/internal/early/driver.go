@@ -1,29 +1,23 @@
-package coordination
+package early
 
 import (
 	"context"
-	"database/sql"
 	"database/sql/driver"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/stdlib"
 )
 
-// DriverName replaces "pgx" in sql.Open, and in GORM's postgres.Config. The database handle works at
-// once, and is fenced as [NewEarlyPool] describes.
-const DriverName = "kesita"
-
-func init() { sql.Register(DriverName, earlyDriver{}) } //nolint:gochecknoinits // database/sql finds drivers only by name
-
-type earlyDriver struct{}
+// Driver is a driver for database/sql whose handles are early pools.
+type Driver struct{}
 
 // OpenConnector implements driver.DriverContext.
-func (earlyDriver) OpenConnector(url string) (driver.Connector, error) {
-	config, err := parseEarly(url)
+func (Driver) OpenConnector(url string) (driver.Connector, error) {
+	config, err := Parse(url)
 	if err != nil {
 		return nil, err
 	}
-	p := newEarlyPool(config)
+	p := newPool(config)
 	p.register(context.Background())
 	return stdlib.GetConnector(*p.hooked().ConnConfig,
 		stdlib.OptionBeforeConnect(func(ctx context.Context, connection *pgx.ConnConfig) error {
@@ -40,7 +34,7 @@ func (earlyDriver) OpenConnector(url string) (driver.Connector, error) {
 }
 
 // Open implements driver.Driver. database/sql uses OpenConnector instead.
-func (d earlyDriver) Open(url string) (driver.Conn, error) {
+func (d Driver) Open(url string) (driver.Conn, error) {
 	connector, err := d.OpenConnector(url)
 	if err != nil {
 		return nil, err

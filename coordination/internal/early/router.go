@@ -1,4 +1,4 @@
-package coordination
+package early
 
 import (
 	"cmp"
@@ -12,15 +12,16 @@ import (
 	"github.com/kesita/platform/coordination/internal/replay"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/internal/startup"
+	"github.com/kesita/platform/internal/variables"
 )
 
 var errOtherContext = fmt.Errorf("%w: this pool is not fenced by the lease of the context that uses it; "+
-	"give each context a pool of its own, as its SystemDBPool or from NewPool", ErrConfiguration)
+	"give each context a pool of its own, as its SystemDBPool or from NewPool", variables.ErrConfiguration)
 
 // router is the tracer of an early pool. Before each use, it makes sure that the connection is fenced
-// if there is a lease. It then passes the use on to that Runtime's tracer for the application or for
+// if there is a lease. It then passes the use on to that lease's tracer for the application or for
 // the SDK.
-type router struct{ pool *earlyPool }
+type router struct{ pool *Pool }
 
 // routeKey is the context key of the tracer that saw the start of a use, and must see its end.
 type routeKey struct{}
@@ -35,8 +36,8 @@ func routed(ctx context.Context) *multitracer.Tracer {
 // route chooses the tracer for one use. conn is nil when a connection is being acquired.
 func (t router) route(ctx context.Context, conn *pgx.Conn) context.Context {
 	b, err := t.pool.resolve(ctx)
-	user := RuntimeOf(ctx)
-	if err == nil && user != nil && (b == nil || b.runtime != user) {
+	user := leaseOf(ctx)
+	if err == nil && user != nil && (b == nil || b.lease != user) {
 		starting := user == t.pool.claimant.Load() && !user.ended.Load() // the SDK is opened before the lease exists
 		if !starting && (b != nil || user.ended.Load()) {
 			err = errOtherContext
