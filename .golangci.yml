@@ -69,7 +69,7 @@ linters:
   settings:
     cyclop:
       max-complexity: 20 # a switch over a closed list is simple
-    # Imports point downwards: cmd -> worker -> coordination -> its ground floor. Tests may import everything.
+    # Imports point downwards: cmd -> worker -> coordination -> its ground floor -> internal. Tests may import everything.
     depguard:
       rules:
         # Packages below test, and those named ...test, bring test libraries along.
@@ -84,6 +84,10 @@ linters:
           deny:
             - {pkg: github.com/kesita/platform/worker, desc: other teams import coordination without our workers}
             - {pkg: github.com/kesita/platform/cmd, desc: other teams import coordination without our programs}
+        shared:
+          files: ["${base-path}/internal/**", "!$test"]
+          deny:
+            - {pkg: github.com/kesita/platform/coordination, desc: "coordination and the workers both stand on these packages; pass the value in"}
         # The platform knows no service. worker/services is the list of ours, for cmd. A new package is generic unless it is named here.
         platform:
           files: ["**/coordination/**", "**/worker/**", "${base-path}/internal/**", "!**/worker/{product,corpus,services}/**", "!$test"]
@@ -123,6 +127,8 @@ linters:
             - github.com/kesita/platform/coordination/pgerr
             - github.com/kesita/platform/coordination/sqlfile
             - github.com/kesita/platform/coordination/timing
+            - github.com/kesita/platform/internal/dburl
+            - github.com/kesita/platform/internal/startup
             - github.com/kesita/platform/internal/tracing
           deny: &higher
             - {pkg: github.com/kesita/platform, desc: this package stands higher in coordination}

@@ -22,6 +22,7 @@ import (
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/loop"
 	"github.com/kesita/platform/coordination/monitor"
+	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/coordination/workflow"
 	"github.com/kesita/platform/internal/installation"
@@ -77,7 +78,7 @@ func (r *Runtime) openControl(ctx context.Context) error {
 	if !r.Replaying() {
 		r.traces = tracing.Runs{
 			Provider: r.config.TracerProvider, Journal: r.journal, Executor: r.identity.ExecutorID.String(), Probe: r.journal.ProbeQueue(),
-			Timeout: r.config.Timing.LeaseCheck,
+			Timeout: r.config.Timing.LeaseCheck, Class: func(err error) string { return string(pgerr.Of(err)) },
 		}
 	}
 	return nil

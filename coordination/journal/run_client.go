@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/kesita/platform/coordination/lease"
+	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/internal/tracing"
 )
 
@@ -32,7 +33,7 @@ func Submit(ctx context.Context, db Connection, application, version string, r R
 	}
 	carrier, end := tracing.Submit(ctx, r.Workflow, r.ID)
 	err = do(ctx, db, "submit", application, named, r.Queue, r.Workflow, r.ID, string(input), r.options(time.Now(), carrier))
-	end(err)
+	end(string(pgerr.Of(err)))
 	return err
 }
 

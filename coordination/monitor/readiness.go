@@ -100,7 +100,7 @@ func (h *Health) Handler() http.Handler {
 	})
 	mux.HandleFunc("GET /health/startup", h.startup)
 	mux.HandleFunc("GET /health/ready", h.serveReady)
-	mux.HandleFunc("GET "+prestop.Path, prestop.Pause)
+	mux.HandleFunc("GET "+prestop.Path, prestop.Pause(timing.StopPause))
 	return mux
 }
 

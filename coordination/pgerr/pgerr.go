@@ -10,6 +10,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/puddle/v2"
+
+	"github.com/kesita/platform/internal/startup"
 )
 
 // Class is the kind of a database error.
@@ -160,11 +162,8 @@ func Unrecorded(err error) (why string) {
 
 func classOfState(pg *pgconn.PgError) Class {
 	switch {
-	case pg.Code == "08P01" && strings.Contains(pg.Message, "startup parameter"):
-		// A pooler rejected the executor's ID. Poolers use this SQLSTATE for outages too.
-		return IdentityLost
-	case pg.Code == "0A000" && strings.Contains(pg.Message, "command-line options"):
-		// RDS Proxy rejected the parameter "options", which carries the executor's ID.
+	case startup.Refused(pg):
+		// The start-up parameters carry the executor's ID.
 		return IdentityLost
 	case pg.Code == "0A000" && strings.Contains(pg.Message, "cached plan"):
 		// A migration changed a table that a prepared statement uses. The driver prepares it again.

@@ -10,6 +10,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/kesita/platform/internal/dburl"
 )
 
 // ErrUnsafe means that the durations of a profile contradict each other. Match it with errors.Is.
@@ -173,7 +175,7 @@ func Production() Timing {
 		Statement:         15 * time.Second,
 		IdleInTransaction: 10 * time.Second,
 		Transaction:       20 * time.Second,
-		Connect:           5 * time.Second,
+		Connect:           dburl.ConnectTimeout,
 		SilentPeer:        15 * time.Second,
 
 		Shutdown:     25 * time.Second,

@@ -10,13 +10,15 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
-
-	"github.com/kesita/platform/coordination/timing"
 )
+
+// ConnectTimeout is the timeout for opening a connection to one address. It is also Timing.Connect of the production profile.
+const ConnectTimeout = 5 * time.Second
 
 // ParsePool is pgxpool.ParseConfig, but refuses a string in which a password seems to have ended up
 // outside its place. It applies LimitHosts.
@@ -45,7 +47,7 @@ func ParsePool(url string) (*pgxpool.Config, error) {
 func LimitHosts(config *pgx.ConnConfig) (several bool) {
 	several = slices.ContainsFunc(config.Fallbacks, func(f *pgconn.FallbackConfig) bool { return f.Host != config.Host || f.Port != config.Port })
 	if several && config.ConnectTimeout == 0 {
-		config.ConnectTimeout = timing.Production().Connect
+		config.ConnectTimeout = ConnectTimeout
 	}
 	return several
 }

@@ -12,12 +12,15 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/kesita/platform/coordination/sqlfile"
 	"github.com/kesita/platform/internal/variables"
 )
 
-//go:embed queries.sql
-var queries sqlfile.Queries
+var (
+	//go:embed installed.sql
+	installedSQL string
+	//go:embed recorded.sql
+	recordedSQL string
+)
 
 // ErrOther matches every [OtherError].
 var ErrOther = errors.New("belongs to another installation")
@@ -64,8 +67,8 @@ type Record struct {
 
 // Read returns the record of a database, which may be empty or have an older schema.
 func Read(ctx context.Context, db Querier) (r Record, err error) {
-	if err = db.QueryRow(ctx, queries.Get("installed")).Scan(&r.Installed); err == nil && r.Installed {
-		err = db.QueryRow(ctx, queries.Get("recorded")).Scan(&r.Database, &r.Name)
+	if err = db.QueryRow(ctx, installedSQL).Scan(&r.Installed); err == nil && r.Installed {
+		err = db.QueryRow(ctx, recordedSQL).Scan(&r.Database, &r.Name)
 	}
 	if err != nil {
 		return Record{}, fmt.Errorf("read the database's installation: %w", err)

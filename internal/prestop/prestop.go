@@ -9,18 +9,18 @@ package prestop
 import (
 	"net/http"
 	"time"
-
-	"github.com/kesita/platform/coordination/timing"
 )
 
 // Path is where workers and the console serve [Pause].
 const Path = "/health/pause"
 
-// Pause answers after [timing.StopPause]. It changes nothing, so it needs no authentication.
-func Pause(w http.ResponseWriter, r *http.Request) {
-	select {
-	case <-time.After(timing.StopPause):
-		w.WriteHeader(http.StatusOK)
-	case <-r.Context().Done():
+// Pause returns a handler that answers after pause. It changes nothing, so it needs no authentication.
+func Pause(pause time.Duration) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case <-time.After(pause):
+			w.WriteHeader(http.StatusOK)
+		case <-r.Context().Done():
+		}
 	}
 }

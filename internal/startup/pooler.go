@@ -11,8 +11,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
-
-	"github.com/kesita/platform/coordination/pgerr"
 )
 
 //go:embed arrives.sql
@@ -23,7 +21,15 @@ var ErrSharedSessions = errors.New("the pooler is in transaction mode, and would
 	"use its session mode, or connect directly")
 
 // Refused reports whether a pooler has refused a connection because of its start-up parameters.
-func Refused(err error) bool { return pgerr.Of(err) == pgerr.IdentityLost }
+func Refused(err error) bool {
+	pg, found := errors.AsType[*pgconn.PgError](err)
+	if !found {
+		return false
+	}
+	// Poolers use 08P01 for outages too. RDS Proxy rejects the parameter "options" with 0A000.
+	return pg.Code == "08P01" && strings.Contains(pg.Message, "startup parameter") ||
+		pg.Code == "0A000" && strings.Contains(pg.Message, "command-line options")
+}
 
 // NeedsDeferring reports whether config leads to a pooler in session mode that drops or refuses start-up parameters. For a pooler in
 // another mode, it returns ErrSharedSessions.

@@ -9,12 +9,13 @@ import (
 )
 
 // Route continues the trace of a request's traceparent header in the request's context. The span is
-// named after pattern, because the URL may contain a user's data.
-func Route(pattern string, next http.Handler) http.Handler {
+// named after pattern, because the URL may contain a user's data. class is as Runs.Class.
+func Route(pattern string, next http.Handler, class func(error) string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx := propagation.TraceContext{}.Extract(r.Context(), propagation.HeaderCarrier(r.Header))
 		if provider := Global(); provider != nil {
 			s := open(provider.Tracer(Scope), trace.SpanContextFromContext(ctx), pattern, pattern, trace.SpanKindServer, attribute.String("kesita.route", pattern))
+			s.class = class
 			defer s.Finish(nil)
 			ctx = s.Context(ctx)
 		}

@@ -16,8 +16,6 @@ import (
 	"go.opentelemetry.io/otel/codes"
 	"go.opentelemetry.io/otel/propagation"
 	"go.opentelemetry.io/otel/trace"
-
-	"github.com/kesita/platform/coordination/pgerr"
 )
 
 // Scope is the name of the tracer.
@@ -59,6 +57,8 @@ type Span struct {
 	tracer trace.Tracer
 	// attrs are repeated on the spans that Record makes.
 	attrs []attribute.KeyValue
+	// class is as Runs.Class.
+	class func(error) string
 }
 
 // open makes the mark "begin <subject>" under parent, and opens the span name under the mark. It
@@ -97,20 +97,21 @@ func (s *Span) Record(name string, began time.Time, err error, attrs ...attribut
 	}
 	_, span := s.tracer.Start(s.Context(context.Background()), name,
 		trace.WithTimestamp(began), trace.WithAttributes(s.attrs...), trace.WithAttributes(attrs...))
-	End(span, err)
+	end(span, s.class(err))
 }
 
 // Finish ends s.
 func (s *Span) Finish(err error) {
 	if s != nil {
-		End(s.Span, err)
+		end(s.Span, s.class(err))
 	}
 }
 
-// End ends a span. Of err it records only the class, because the text may contain a service's data.
-func End(span trace.Span, err error) {
-	if err != nil {
-		span.SetStatus(codes.Error, string(pgerr.Of(err)))
+// end ends a span, which has failed unless class is empty. Only an error's class is recorded, because its text may contain a
+// service's data.
+func end(span trace.Span, class string) {
+	if class != "" {
+		span.SetStatus(codes.Error, class)
 	}
 	span.End()
 }

@@ -11,17 +11,18 @@ import (
 
 // Submit opens the span of a submission, with the provider of the caller's span or else the global
 // one. It returns the Carrier to store with the workflow. Without a provider, that is the caller's.
-func Submit(ctx context.Context, workflow, id string) (carrier map[string]string, end func(error)) {
+// finish takes the class of the submission's error, or "".
+func Submit(ctx context.Context, workflow, id string) (carrier map[string]string, finish func(class string)) {
 	provider := Global()
 	if caller := trace.SpanFromContext(ctx); caller.IsRecording() {
 		provider = caller.TracerProvider()
 	}
 	if provider == nil {
-		return Carrier(ctx), func(error) {}
+		return Carrier(ctx), func(string) {}
 	}
 	ctx, span := provider.Tracer(Scope).Start(ctx, "submit "+workflow,
 		trace.WithSpanKind(trace.SpanKindProducer), trace.WithAttributes(workflowKey.String(id)))
-	return Carrier(ctx), func(err error) { End(span, err) }
+	return Carrier(ctx), func(class string) { end(span, class) }
 }
 
 // Origin is what the journal knows about a run that begins.
@@ -53,6 +54,8 @@ type Runs struct {
 	Probe string
 	// Timeout limits how long a run waits for the journal.
 	Timeout time.Duration
+	// Class returns what a span records of an error, and "" for nil.
+	Class func(error) string
 }
 
 // On reports whether there is a provider.
@@ -86,6 +89,7 @@ func (r *Runs) Begin(workflowID string, caller trace.SpanContext) (*Span, Origin
 	}
 	s := open(provider.Tracer(Scope), caller, origin.Workflow, "run "+origin.Workflow, trace.SpanKindConsumer,
 		workflowKey.String(workflowID), attribute.String("kesita.executor_id", r.Executor))
+	s.class = r.Class
 	if carrier := s.Carrier(); err == nil && !stored.IsValid() && carrier != nil { // the spans of a no-op provider have none
 		_ = r.Journal.StoreTrace(ctx, workflowID, carrier)
 	}
@@ -125,7 +129,9 @@ func (s *Span) Step(name string) *Span {
 	if s == nil {
 		return nil
 	}
-	return open(s.tracer, s.mark, name, "step", trace.SpanKindInternal, append([]attribute.KeyValue{stepKey.String(name)}, s.attrs...)...)
+	step := open(s.tracer, s.mark, name, "step", trace.SpanKindInternal, append([]attribute.KeyValue{stepKey.String(name)}, s.attrs...)...)
+	step.class = s.class
+	return step
 }
 
 // RecordStep adds the span of a step that is known only once it has ended.

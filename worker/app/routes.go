@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/kesita/platform/coordination"
+	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/internal/tracing"
 )
 
@@ -50,7 +51,7 @@ func muxOf(routes []route) (mux *http.ServeMux, err error) {
 			return nil, fmt.Errorf("%w: Worker.Handle: the path of %q is reserved for the worker's health and metrics", coordination.ErrConfiguration, r.pattern)
 		}
 		if r.handler != nil { // otherwise Handle refuses it
-			r.handler = tracing.Route(r.pattern, r.handler)
+			r.handler = tracing.Route(r.pattern, r.handler, func(err error) string { return string(pgerr.Of(err)) })
 		}
 		mux.Handle(r.pattern, r.handler)
 	}

@@ -84,7 +84,7 @@ func (c *Console) Close() {
 func (c *Console) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET "+PathLive, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "live") })
-	mux.HandleFunc("GET "+prestop.Path, prestop.Pause)
+	mux.HandleFunc("GET "+prestop.Path, prestop.Pause(timing.StopPause))
 	mux.Handle("GET /metrics", metrics.Handler(c))
 	mux.HandleFunc("GET "+pathScaling+"{service}", c.scaling)
 	pages := parsePages(c.options.Program)

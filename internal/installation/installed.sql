@@ -1,0 +1,2 @@
+-- name: installed
+select to_regclass('workflow_coordination.application') is not null
