@@ -175,7 +175,7 @@ bin/nemesis:
 	@bash test/nemesis/build.sh
 
 .PHONY: nemesis
-nemesis: bin/nemesis ## inject random faults for two minutes and check the history (SEED=n, DURATION=5m, REPLICAS=4, EVIDENCE=test/nemesis/evidence.md)
+nemesis: bin/nemesis ## inject random faults for two minutes and check the history (SEED=n, DURATION=5m, REPLICAS=4)
 	@exec bash test/nemesis/start.sh
 
 .PHONY: processes

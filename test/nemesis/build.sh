@@ -20,9 +20,5 @@ fi
 printf '\n//go:linkname wallOffset\nvar wallOffset int64\n' >>"$clock/time.go"
 printf '{"Replace": {"%s": "%s"}}' "$original" "$clock/time.go" >"$clock/overlay.json"
 
-# The revision is the hash of the folder coordination. Unlike that of a commit, it still identifies the tested code after a rebase.
-revision=$(git rev-parse --short HEAD:coordination) || revision=
-
 echo 'Building the nemesis; the first time takes a minute or two.' >&2
-GOROOT="$root" GOTOOLCHAIN=local "$root/bin/go" build -overlay bin/_clock/overlay.json -o bin/nemesis \
-	-ldflags="-X github.com/kesita/platform/worker/app.revision=$revision" ./test/nemesis
+GOROOT="$root" GOTOOLCHAIN=local "$root/bin/go" build -overlay bin/_clock/overlay.json -o bin/nemesis ./test/nemesis

@@ -58,9 +58,6 @@ func command(ctx context.Context, args []string, out io.Writer) int {
 		return shrink(ctx, o, out)
 	}
 	done := run(ctx, o, func(ctx context.Context, k *striker) error { return k.run(ctx, plan(o)) }, out)
-	if o.Evidence != "" && len(done.Report.Checks) > 0 {
-		done.Err = errors.Join(done.Err, done.write(o.Evidence))
-	}
 	fmt.Fprint(out, done)
 	return tell(out, done.Report, done.Err)
 }

@@ -38,8 +38,6 @@ type options struct {
 	Only, Without string
 	// Strikes are the numbers of those that are struck; nil: the whole schedule.
 	Strikes numbers
-	// Evidence is the page that gets the results.
-	Evidence string
 	// Program is what runs as a worker process.
 	Program string
 	// Disk is the size of the file system that the database gets, in MiB; 0: it shares the machine's.
@@ -79,7 +77,6 @@ func parse(args []string, out io.Writer) (options, error) {
 	flags.StringVar(&o.Only, "only", "", "kinds of faults, separated by commas; default all")
 	flags.StringVar(&o.Without, "without", "", "kinds of faults that are left out")
 	flags.Var(&o.Strikes, "strikes", "numbers of the schedule's faults, separated by commas; default all")
-	flags.StringVar(&o.Evidence, "evidence", "", "replace this page with the results")
 	flags.IntVar(&o.Disk, "disk", o.Disk, "MiB of the database's own file system (root only); 0 is none")
 	flags.DurationVar(&o.Slack, "slack", o.Slack, "what a busy machine may add to any deadline")
 	flags.DurationVar(&o.Patience, "patience", o.Patience, "how long nothing may move on the way to rest after the last fault")

@@ -16,9 +16,7 @@ type result struct {
 	Options options
 	Report  checker.Report
 	Struck  map[string]int
-	Began   time.Time
 	Took    time.Duration
-	Server  string
 	// Err is what went wrong beside broken promises. The report is empty when the run came to no audit.
 	Err error
 }

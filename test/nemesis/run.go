@@ -39,14 +39,13 @@ func run(ctx context.Context, o options, attack func(ctx context.Context, k *str
 	if err != nil {
 		return result{Err: err}
 	}
-	done.Began = time.Now()
-	e := &experiment{o: o, history: history, logs: logs, out: out, attack: attack, began: done.Began}
+	e := &experiment{o: o, history: history, logs: logs, out: out, attack: attack, began: time.Now()}
 	done.Err = errors.Join(e.conduct(ctx), history.close(), requireNoSecret(logs.Name()))
 	if e.audited {
 		done.Report, err = judge(history.file.Name())
 		done.Err = errors.Join(done.Err, err)
 	}
-	done.Options, done.Struck, done.Server, done.Took = e.o, e.struck, e.version, time.Since(done.Began)
+	done.Options, done.Struck, done.Took = e.o, e.struck, time.Since(e.began)
 	return done
 }
 
@@ -86,9 +85,8 @@ type experiment struct {
 	logs    *os.File
 	out     io.Writer
 	// attack is what breaks things, while the load runs.
-	attack  func(ctx context.Context, k *striker) error
-	struck  map[string]int
-	version string
+	attack func(ctx context.Context, k *striker) error
+	struck map[string]int
 	// audited: the history has all that was written.
 	audited bool
 	began   time.Time
@@ -123,9 +121,6 @@ func (e *experiment) conduct(ctx context.Context) error {
 		defer s.close(context.WithoutCancel(ctx))
 	}
 	if err != nil {
-		return err
-	}
-	if err := s.ask(ctx, &e.version, `select current_setting('server_version')`); err != nil {
 		return err
 	}
 	c, err := hire(ctx, e.o, s, e.history, e.logs.Name())

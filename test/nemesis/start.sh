@@ -2,7 +2,7 @@
 # Starts bin/nemesis with the variables of `make nemesis` as flags: SEED=7 becomes -seed 7. `bin/nemesis -h` explains the flags.
 set -euo pipefail
 
-for variable in SEED DURATION REPLICAS VERSIONS TIMING GAP RATE ONLY WITHOUT STRIKES EVIDENCE; do
+for variable in SEED DURATION REPLICAS VERSIONS TIMING GAP RATE ONLY WITHOUT STRIKES; do
 	if [ -n "${!variable:-}" ]; then
 		set -- "$@" "-$(tr '[:upper:]' '[:lower:]' <<<"$variable")" "${!variable}"
 	fi
