@@ -4,6 +4,8 @@
 package model_test
 
 import (
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -107,7 +109,7 @@ func TestTheProtocolKeepsEveryProperty(t *testing.T) {
 			t.Run(s.name, func(t *testing.T) {
 				t.Parallel()
 				found[i] = explore(t, s.model, s.search, s.macros...)
-				require.Empty(t, found[i].violated)
+				require.Empty(t, found[i].violated, s.about)
 			})
 		}
 	})
@@ -117,7 +119,6 @@ func TestTheProtocolKeepsEveryProperty(t *testing.T) {
 	for _, model := range models() {
 		requireReached(t, model, found)
 	}
-	page(t, "explorations", explorationTable(found))
 }
 
 // requireReached fails for each statement that none of the explorations of a model executes.
@@ -146,19 +147,13 @@ func requireReached(t *testing.T, model string, found []exploration) {
 // Each way to break it is noticed, and by the property that it is about.
 func TestEveryBrokenProtocolHasACounterexample(t *testing.T) {
 	t.Parallel()
-	found := make([]exploration, len(mutants()))
-	t.Run("explore", func(t *testing.T) {
-		for i, m := range mutants() {
-			t.Run(m.macro, func(t *testing.T) {
-				t.Parallel()
-				s := scopeOf(t, m.scope)
-				found[i] = explore(t, s.model, first(), append(slices.Clone(s.macros), m.macro)...)
-				require.Equal(t, m.breaks, found[i].violated, m.about)
-			})
-		}
-	})
-	if !t.Failed() {
-		page(t, "mutants", mutantTable(found))
+	for _, m := range mutants() {
+		t.Run(m.macro, func(t *testing.T) {
+			t.Parallel()
+			s := scopeOf(t, m.scope)
+			found := explore(t, s.model, first(), append(slices.Clone(s.macros), m.macro)...)
+			require.Equal(t, m.breaks, found.violated, m.about)
+		})
 	}
 }
 
@@ -177,7 +172,11 @@ func TestEveryMutantOfTheModelIsTried(t *testing.T) {
 		name, _, _ := strings.Cut(m.macro, "=")
 		tried[name] = true
 	}
-	for _, match := range regexp.MustCompile(`(?m)^#ifn?def (\w+)`).FindAllStringSubmatch(texts(t), -1) {
-		require.True(t, tried[match[1]], match[1])
+	for _, model := range models() {
+		text, err := os.ReadFile(filepath.Clean(model))
+		require.NoError(t, err)
+		for _, match := range regexp.MustCompile(`(?m)^#ifn?def (\w+)`).FindAllStringSubmatch(string(text), -1) {
+			require.True(t, tried[match[1]], match[1])
+		}
 	}
 }

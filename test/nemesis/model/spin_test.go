@@ -20,9 +20,6 @@ import (
 type exploration struct {
 	// violated is the name of the property that does not hold, or empty.
 	violated string
-	states   int
-	depth    int
-	megabyte int
 	// unreached are the statements that no run executes, as Spin prints them.
 	unreached []string
 }
@@ -51,16 +48,13 @@ func explore(t *testing.T, model string, search search, macros ...string) explor
 	out := command(t, dir, "./pan", search.arguments...)
 	require.NotContains(t, out, "max search depth too small")
 	require.NotContains(t, out, "out of memory")
-	result := exploration{
-		states: number(t, out, `(\d+) states, stored`), depth: number(t, out, `depth reached (\d+)`),
-		megabyte: number(t, out, `(\d+)\.?\d*\s+total actual memory usage`),
-	}
+	var result exploration
 	if match := regexp.MustCompile(`assertion violated +!\((\w+)\)`).FindStringSubmatch(out); match != nil {
 		result.violated = match[1]
 	}
 	require.Equal(t, result.violated != "", number(t, out, `errors: (\d+)`) > 0, out)
 	require.Equal(t, result.violated != "", strings.Contains(out, "Search not completed"), out)
-	t.Logf("%d states in %s s", result.states, regexp.MustCompile(`elapsed time (\S+)`).FindStringSubmatch(out + "elapsed time 0")[1])
+	t.Logf("%d states in %s s", number(t, out, `(\d+) states, stored`), regexp.MustCompile(`elapsed time (\S+)`).FindStringSubmatch(out + "elapsed time 0")[1])
 	for _, match := range regexp.MustCompile(`(?m)^\t\S+:(\d+, state \d+, ".*")$`).FindAllStringSubmatch(out, -1) {
 		result.unreached = append(result.unreached, match[1])
 	}
