@@ -60,6 +60,17 @@ func TestTheStallBudgetFollowsTheLongestPause(t *testing.T) {
 	require.Equal(t, 220*time.Second, p.BacklogStall(200*time.Second))
 }
 
+// Validate does not require these, but docs/failure-modes.md promises them for production.
+func TestProduction_WatchdogOutlastsASilentConnectionAndAShortOutage(t *testing.T) {
+	t.Parallel()
+	p := timing.Production()
+	reconnect := p.SilentPeer + p.Connect
+	require.Less(t, p.Scan+reconnect, p.Watchdog, "a scan on a silent connection")
+	require.Less(t, p.Probe+reconnect+p.ProbePoll(), p.Watchdog, "a probe on a silent connection")
+	const seventhRetry = 12700 * time.Millisecond // the SDK's pauses double from 100 ms, in every profile
+	require.Less(t, p.Probe+seventhRetry+p.ProbePoll()+p.QueuePoll, p.Watchdog, "a probe during a short outage")
+}
+
 // rule is one inequality between budgets, written down a second time: the sum of left must be less than right.
 type rule struct {
 	says        string
