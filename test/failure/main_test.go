@@ -86,9 +86,6 @@ func environment(d *fixture.Database, more ...string) []string {
 	return fifth().environment(d, more...)
 }
 
-// pace is that timing.
-func pace() timing.Timing { return fifth().Timing }
-
 // fleet keeps some workers running: one that ended is replaced by a fresh one.
 type fleet struct {
 	environ []string

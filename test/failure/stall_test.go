@@ -2,7 +2,6 @@ package failure_test
 
 import (
 	"encoding/json"
-	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -93,56 +92,4 @@ func TestAStalledInternalQueueEndsItsProcessToo(t *testing.T) {
 	fresh.AwaitReady(t)
 	o.AwaitStatus(t, "SUCCESS", "direct")
 	fresh.MustStopCleanly(t)
-}
-
-// A queue whose capacity is taken, whose rate is used up, whose work is delayed or for another version, waits for
-// longer than any budget, and nobody ends.
-func TestAQueueThatMustWaitEndsNobody(t *testing.T) {
-	t.Parallel()
-	for name, wait := range map[string]func(t *testing.T, d *fixture.Database, o *harness.Observer){
-		"ForCapacity": func(t *testing.T, d *fixture.Database, o *harness.Observer) {
-			for _, id := range about("order", 6) {
-				harness.Submit(t, d, "orders", "shop.order", id) // none of their gates opens
-			}
-			o.Await(t, "4", `select count(*) from dbos.workflow_status where status = 'PENDING' and queue_name = 'orders'`)
-		},
-		"ForItsRate": func(t *testing.T, d *fixture.Database, o *harness.Observer) {
-			o.Exec(t, `update dbos.queues set rate_limit_max = 1, rate_limit_period_sec = 3600 where name = 'orders'`)
-			// The SDK looks at its queues once a second: the first claim that counts uses the rate up.
-			for i := 0; o.Text(t, `select count(*) from dbos.workflow_status where rate_limited`) == "0"; i++ {
-				id := fmt.Sprint("first", i)
-				harness.Submit(t, d, "orders", "shop.parent", id)
-				o.AwaitStatus(t, "SUCCESS", id)
-			}
-			harness.Submit(t, d, "orders", "shop.sleep", "second")
-		},
-		"ForTimeAndForAnotherVersion": func(t *testing.T, d *fixture.Database, o *harness.Observer) {
-			for _, id := range []string{"delayed", "foreign"} {
-				harness.Submit(t, d, "nobody", "shop.sleep", id)
-			}
-			o.Exec(t, `update dbos.workflow_status set queue_name = 'orders', status = 'DELAYED',
-				delay_until_epoch_ms = extract(epoch from now() + interval '1 hour') * 1000 where workflow_uuid = 'delayed'`)
-			o.Exec(t, `update dbos.workflow_status set queue_name = 'orders', application_version = 'kesita-shop-v2' where workflow_uuid = 'foreign'`)
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			share(t)
-			d := fixture.Copy(t)
-			o := harness.Watch(t, d)
-			w := harness.Start(t, environment(d, "QUEUE_CONCURRENCY=4"))
-			w.AwaitReady(t)
-			wait(t, d, o)
-			workers := []*harness.Worker{w}
-			seen := count(workers, "executor_coordination", "lease_active")
-			// Four summaries later more than the budget has gone by.
-			require.Greater(t, 3*pace().Summary, pace().BacklogStall(0)+2*pace().Monitor)
-			harness.Await(t, "the worker lived on for longer than the budget", func() bool {
-				return !w.Running() || count(workers, "executor_coordination", "lease_active") >= seen+4
-			})
-			require.Zero(t, count(workers, "executor_watchdog", "queue_stalled"))
-			require.NotEqual(t, "0", o.Text(t, `select count(*) from dbos.workflow_status where queue_name = 'orders' and status in ('ENQUEUED', 'DELAYED')`))
-			require.True(t, w.Running())
-			w.MustStopCleanly(t)
-		})
-	}
 }

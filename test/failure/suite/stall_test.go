@@ -20,7 +20,7 @@ func TestWhatStandsStillEndsItsProcessAndWhatMustWaitEndsNone(t *testing.T) {
 		"AStepThatIgnoresItsCancellation":             stubbornStep,
 		"WaitingForCapacity":                          waiting(forCapacity),
 		"WaitingForTheRate":                           waiting(forRate),
-		"WaitingForTime":                              waiting(forTime),
+		"WaitingForTimeAndForAnotherVersion":          waiting(forTimeAndAnotherVersion),
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -109,10 +109,12 @@ func forRate(t *testing.T, d *fixture.Database, o *harness.Observer) {
 	harness.Submit(t, d, "orders", "shop.sleep", "second")
 }
 
-func forTime(t *testing.T, d *fixture.Database, o *harness.Observer) {
+func forTimeAndAnotherVersion(t *testing.T, d *fixture.Database, o *harness.Observer) {
 	harness.Submit(t, d, "nobody", "shop.sleep", "delayed")
 	o.Exec(t, `update dbos.workflow_status set queue_name = 'orders', status = 'DELAYED',
 		delay_until_epoch_ms = extract(epoch from now() + interval '1 hour') * 1000 where workflow_uuid = 'delayed'`)
+	harness.Submit(t, d, "nobody", "shop.sleep", "foreign")
+	o.Exec(t, `update dbos.workflow_status set queue_name = 'orders', application_version = 'kesita-shop-v2' where workflow_uuid = 'foreign'`)
 }
 
 // A step that ignores its cancellation ends its process by force, nothing of it is checkpointed, and the peer
