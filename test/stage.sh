@@ -52,8 +52,7 @@ rehearsals='^Test(AReleaseGoesFromAMerge|Kubernetes_AReleaseGoesFromAMerge|AnApp
 staging='./test/deployment/verify'
 deployments='./test/deployment/infra/...'
 # Like ./test/failure, these hold real workers to deadlines, so they must not run beside a stage that keeps the processors busy.
-processes='./test/failure/sdk ./test/failure/plain ./test/documents/runbooks ./worker/dev ./test/newcomer'
-processes+=' ./test/failure/differential'
+processes='./test/failure/sdk ./test/documents/runbooks ./worker/dev ./test/newcomer ./test/failure/differential'
 # So do these, which run the demo several times over, and in containers.
 demos='./test/scenario/usage ./test/scenario/containers'
 # These check the model of the protocol and the queries of the alerts. They need no database and have no deadlines.

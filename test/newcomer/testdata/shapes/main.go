@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
@@ -35,12 +37,15 @@ func main() {
 		if _, err := dbos.RunAsStep(ctx, func(ctx context.Context) (string, error) { return "", write(ctx, "reserve") }); err != nil {
 			return "", err
 		}
-		return dbos.RunAsStep(ctx, func(context.Context) (string, error) {
+		return dbos.RunAsStep(ctx, func(ctx context.Context) (string, error) {
 			fmt.Println("charging")
 			for _, err := os.Stat(os.Getenv("GATE")); err != nil; _, err = os.Stat(os.Getenv("GATE")) {
 				time.Sleep(20 * time.Millisecond)
 			}
-			err := write(context.Background(), "charge") // only the database can stop this
+			if process != "cut" {
+				ctx = context.Background() // only the database can stop this write
+			}
+			err := write(ctx, "charge")
 			fmt.Println("charge:", err)
 			return "", err
 		})
@@ -50,6 +55,8 @@ func main() {
 	if process == "old" || process == "frozen" {
 		must(dbos.RunWorkflow(sdk, order, "", dbos.WithWorkflowID(process)))
 	}
+	stop, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	fmt.Println("ready")
-	time.Sleep(time.Hour)
+	<-stop.Done()
+	must(0, dbos.Shutdown(sdk, 10*time.Second))
 }
