@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/internal/variables"
 )
 
 // Cause is the reason for a workflow's current state. The list is fixed, so scripts may rely on it.
@@ -96,7 +97,7 @@ type diagnosis struct {
 const startWorkers = "start the service's workers, or check their log if they fail to start; the first worker that starts continues the work"
 
 // orMove is the second remedy for stranded work.
-const orMove = "or move the work that fits to the current version, by running its binary with KESITA_REPLAY=move"
+const orMove = "or move the work that fits to the current version, by running its binary with " + variables.ReplayMode + "=move"
 
 func diagnose(s *journal.Situation) diagnosis {
 	if !s.Workflow.AnyWorker && !s.State.Terminal() {

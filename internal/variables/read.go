@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 )
 
 // ErrConfiguration is coordination.ErrConfiguration.
@@ -99,6 +100,15 @@ func ReadLogFormat(environ []string) (json bool, err error) {
 	}
 	return false, fmt.Errorf("%w: %s must be json, or unset", ErrConfiguration, LogFormat)
 }
+
+// ReadServices returns the further services of the operator's commands, in lower case.
+func ReadServices(environ map[string]string) []string {
+	return strings.FieldsFunc(strings.ToLower(environ[Services]), func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+}
+
+// ReadTrustNetwork reports whether commands may reach an adopted database without verifying the server's certificate, as its
+// application may.
+func ReadTrustNetwork(environ map[string]string) bool { return environ[TrustNetwork] == "true" }
 
 var installationName = regexp.MustCompile(`^[A-Za-z0-9._/-]{0,200}$`)
 

@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 	"text/tabwriter"
+
+	"github.com/kesita/platform/internal/variables"
 )
 
 const usage = `usage: %[1]s	run the worker; its environment configures it
@@ -26,7 +28,20 @@ func writeUsage(w io.Writer, service Service) {
 func writeHelp(w io.Writer, service Service) {
 	writeUsage(w, service)
 	fmt.Fprintln(w, "\nenvironment of the worker:")
-	for _, v := range service.Variables() {
+	writeVariables(w, service.Variables())
+	writeVariables(w, libraryVariables(variables.ByWorker))
+}
+
+// libraryVariables returns the KESITA_ variables that a program reads.
+func libraryVariables(program variables.Program) (list []Variable) {
+	for _, v := range variables.Of(program) {
+		list = append(list, Variable{Name: v.Name, Default: v.Default, Accepts: v.Accepts, About: v.About})
+	}
+	return list
+}
+
+func writeVariables(w io.Writer, list []Variable) {
+	for _, v := range list {
 		note := ""
 		switch {
 		case v.Required:

@@ -12,6 +12,7 @@ import (
 	"github.com/caarlos0/env/v11"
 
 	"github.com/kesita/platform/coordination"
+	"github.com/kesita/platform/internal/variables"
 	"github.com/kesita/platform/worker/internal/provision"
 )
 
@@ -29,14 +30,8 @@ environment:
       the administrator's password, if it is not in the URL
   %[2]s_WORKER_PASSWORD, %[2]s_API_PASSWORD, %[2]s_READER_PASSWORD
       required with ADMIN_DATABASE_URL; the owner's password is that of DATABASE_URL, or PGPASSWORD
-  KESITA_INSTALLATION
-      optional: the name of this environment; the database and the logins of another one are refused
-  KESITA_PREVIOUS_INSTALLATION
-      optional: the installation from which the database is handed over, as after a restore
   ENTRA_WORKER_PRINCIPAL_ID, ENTRA_ADMIN_LOGIN, ENTRA_ADMIN_CLIENT_ID
       optional, with ADMIN_DATABASE_URL on Azure: bind the workers' login to their managed identity
-
-flags:
 `
 
 // migration is one invocation of the migrate command.
@@ -74,6 +69,8 @@ func (m *migration) parseFlags() error {
 	flags.SetOutput(m.Stderr)
 	flags.Usage = func() {
 		fmt.Fprintf(m.Stderr, migrationHelp, m.Service.Application, strings.ToUpper(schema))
+		writeVariables(m.Stderr, libraryVariables(variables.ByMigration))
+		fmt.Fprintln(m.Stderr, "\nflags:")
 		flags.PrintDefaults()
 	}
 	logins := m.shared.LoginsOf(schema)

@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"os"
 	"reflect"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/kesita/platform/internal/variables"
 	"github.com/kesita/platform/worker/app"
 	"github.com/kesita/platform/worker/services"
 )
@@ -23,9 +25,10 @@ func TestTheConfigurationPageIsCurrent(t *testing.T) {
 	t.Parallel()
 	content, err := os.ReadFile(page)
 	require.NoError(t, err)
-	current := withTable(t, string(content), "settings", app.Service{}.Variables())
+	current := withTable(t, string(content), "settings", settingsTable(t, app.Service{}.Variables()))
+	current = withTable(t, current, "kesita", libraryTable())
 	for _, service := range services.All() {
-		current = withTable(t, current, service.Schema, service.Settings.Variables())
+		current = withTable(t, current, service.Schema, settingsTable(t, service.Settings.Variables()))
 	}
 	if os.Getenv("UPDATE_PAGES") != "" {
 		require.NoError(t, os.WriteFile(page, []byte(current), 0o644))
@@ -35,16 +38,21 @@ func TestTheConfigurationPageIsCurrent(t *testing.T) {
 }
 
 // withTable replaces what stands between the marks of this name.
-func withTable(t *testing.T, text, name string, variables []app.Variable) string {
+func withTable(t *testing.T, text, name, table string) string {
 	t.Helper()
 	begin, end := "<!-- "+name+": begin -->\n", "<!-- "+name+": end -->"
 	before, rest, found := strings.Cut(text, begin)
 	require.True(t, found, "%s has no line %s", page, begin)
 	_, after, found := strings.Cut(rest, end)
 	require.True(t, found, "%s has no line %s", page, end)
+	return before + begin + table + end + after
+}
+
+func settingsTable(t *testing.T, list []app.Variable) string {
+	t.Helper()
 	var table strings.Builder
 	table.WriteString("| variable | default | accepts | meaning |\n| --- | --- | --- | --- |\n")
-	for _, v := range variables {
+	for _, v := range list {
 		require.NotEmpty(t, v.About, v.Name)
 		require.True(t, v.Secret || !strings.HasSuffix(v.Name, "_URL"), "%s can hold a password", v.Name)
 		standard := "none"
@@ -59,7 +67,40 @@ func withTable(t *testing.T, text, name string, variables []app.Variable) string
 		}
 		fmt.Fprintf(&table, "| `%s` | %s | %s | %s |\n", v.Name, standard, accepts, v.About)
 	}
-	return before + begin + table.String() + end + after
+	return table.String()
+}
+
+func libraryTable() string {
+	var table strings.Builder
+	table.WriteString("| variable | default | accepts | read by | meaning |\n| --- | --- | --- | --- | --- |\n")
+	for _, v := range variables.All() {
+		standard := "none"
+		if v.Default != "" {
+			standard = "`" + v.Default + "`"
+		}
+		var programs []string
+		for _, program := range v.ReadBy {
+			programs = append(programs, string(program))
+		}
+		fmt.Fprintf(&table, "| `%s` | %s | %s | %s | %s |\n", v.Name, standard, v.Accepts, strings.Join(programs, ", "), v.About)
+	}
+	return table.String()
+}
+
+func TestHelp_ListsTheLibraryVariablesThatTheCommandReads(t *testing.T) {
+	t.Parallel()
+	for line, program := range map[string]variables.Program{
+		"--help": variables.ByWorker, "migrate --help": variables.ByMigration, "replay --help": variables.ByReplay,
+	} {
+		var help strings.Builder
+		require.Zero(t, app.Main(t.Context(), shop(), strings.Fields(line), nil, &help, &help))
+		var want []string
+		for _, v := range variables.Of(program) {
+			want = append(want, v.Name)
+		}
+		require.NotEmpty(t, want, line)
+		require.Equal(t, want, regexp.MustCompile(`KESITA_\w+`).FindAllString(help.String(), -1), line)
+	}
 }
 
 func TestEveryVariableIsDescribed(t *testing.T) {

@@ -3,13 +3,13 @@ package app
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
 	"github.com/kesita/platform/coordination"
+	"github.com/kesita/platform/internal/variables"
 )
-
-const replayVariable = "KESITA_REPLAY"
 
 const replayHelp = `Usage: %s replay check|gate|move
 
@@ -22,28 +22,26 @@ variables, and can run beside the workers.
 
 The exit status is 0, or 65 if a workflow does not fit, is doubtful, or was not moved.
 
-  KESITA_KEPT_VERSIONS=a,b         leaves out the versions that keep their own workers
-  KESITA_REPLAY_DOUBTFUL=accept    lets doubtful workflows count as fitting
+environment:
 `
+
+func writeReplayHelp(w io.Writer, service Service) {
+	fmt.Fprintf(w, replayHelp, service.Application)
+	writeVariables(w, libraryVariables(variables.ByReplay))
+}
 
 // runReplay implements the command replay.
 func runReplay(ctx context.Context, call Invocation) int {
 	switch mode := strings.Join(call.Args, " "); mode {
 	case "check", "gate", "move":
-		call.Environ = append(slices.Clone(call.Environ), replayVariable+"="+mode)
+		call.Environ = append(slices.Clone(call.Environ), variables.ReplayMode+"="+mode)
 		return replayWith(ctx, call)
 	case "--help", "-help", "-h":
-		_, _ = fmt.Fprintf(call.Stdout, replayHelp, call.Service.Application)
+		writeReplayHelp(call.Stdout, call.Service)
 		return coordination.ExitClean
 	}
-	_, _ = fmt.Fprintf(call.Stderr, replayHelp, call.Service.Application)
+	writeReplayHelp(call.Stderr, call.Service)
 	return coordination.ExitUsage
-}
-
-func asksForReplay(environ []string) bool {
-	return slices.ContainsFunc(environ, func(entry string) bool {
-		return strings.HasPrefix(entry, replayVariable+"=") && entry != replayVariable+"="
-	})
 }
 
 // replayWith makes one attempt to start, which the runtime ends with the replay check. The process opens no

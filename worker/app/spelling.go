@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// expectedPrefix is a prefix that people tend to add to the variables, although none of them has
-// it.
+// expectedPrefix is the prefix of the library's own variables, such as KESITA_DRAIN_TIME. People tend to add it to
+// the variables of Settings too, which do not have it.
 const expectedPrefix = "KESITA_"
 
 // misspelled reports unknown variables whose names resemble an unset variable in read. Without a

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/kesita/platform/internal/postgres"
+	"github.com/kesita/platform/internal/variables"
 	"github.com/kesita/platform/worker/internal/provision"
 )
 
@@ -67,7 +68,7 @@ func withoutDatabases(schema string, environ []string) []string {
 	return slices.DeleteFunc(slices.Clone(environ), func(entry string) bool {
 		name, _, _ := strings.Cut(entry, "=")
 		login, kind, found := strings.Cut(strings.TrimPrefix(name, provision.Variable(schema, "")), "DATABASE_")
-		return name == "KESITA_SERVICES" || found && slices.Contains([]string{"", "API_", "OPERATOR_", "WORKER_", "ADMIN_"}, login) &&
+		return name == variables.Services || found && slices.Contains([]string{"", "API_", "OPERATOR_", "WORKER_", "ADMIN_"}, login) &&
 			slices.Contains([]string{"URL", "PASSWORD", "IDENTITY"}, kind)
 	})
 }

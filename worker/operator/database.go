@@ -15,6 +15,7 @@ import (
 	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/internal/dburl"
 	"github.com/kesita/platform/internal/startup"
+	"github.com/kesita/platform/internal/variables"
 	"github.com/kesita/platform/worker/internal/provision"
 )
 
@@ -113,9 +114,9 @@ func (s *Session) placesOfSources(sources []source) ([]Place, error) {
 	var all []Place
 	var faults []error
 	for _, from := range sources {
-		places, err := placesOn(from.service, from.lists[0], s.environ[trustVariable] == "true")
+		places, err := placesOn(from.service, from.lists[0], variables.ReadTrustNetwork(s.environ))
 		if errors.Is(err, lease.ErrPlaintext) {
-			err = fmt.Errorf("%w, or, for an adopted database on a network that you trust, %s=true", err, trustVariable)
+			err = fmt.Errorf("%w, or, for an adopted database on a network that you trust, %s=true", err, variables.TrustNetwork)
 		}
 		for i := range places {
 			places[i].unnamed = from.unnamed

@@ -8,10 +8,8 @@ import (
 
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/pgerr"
+	"github.com/kesita/platform/internal/variables"
 )
-
-// trustVariable, when true, lets commands reach an adopted database without verifying the server's certificate, as its application may.
-const trustVariable = "KESITA_TRUST_NETWORK"
 
 // ownerPlaces returns the databases of a command that needs the owner's login. Where none is set, an adopted database in DATABASE_URL
 // counts, because it has only one login. Other databases do not: there that variable is for looking.
@@ -49,7 +47,7 @@ func isAdopted(ctx context.Context, url string) (bool, error) {
 	return adoption != nil, err
 }
 
-// confirmTransport keeps trustVariable from applying to a database with separate logins.
+// confirmTransport keeps KESITA_TRUST_NETWORK from applying to a database with separate logins.
 func confirmTransport(ctx context.Context, pool *pgxpool.Pool) error {
 	unverified := lease.CheckTransport(pool.Config().ConnConfig)
 	if unverified == nil {
@@ -58,5 +56,5 @@ func confirmTransport(ctx context.Context, pool *pgxpool.Pool) error {
 	if adoption, err := lease.ReadAdoption(ctx, pool); err != nil || adoption != nil {
 		return err
 	}
-	return fmt.Errorf("%w: %s applies only to adopted databases", unverified, trustVariable)
+	return fmt.Errorf("%w: %s applies only to adopted databases", unverified, variables.TrustNetwork)
 }

@@ -8,17 +8,14 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/kesita/platform/coordination"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/internal/installation"
+	"github.com/kesita/platform/internal/variables"
 	"github.com/kesita/platform/worker/app"
 	"github.com/kesita/platform/worker/internal/provision"
 )
-
-// servicesVariable lists the names of further services whose variables a program reads.
-const servicesVariable = "KESITA_SERVICES"
 
 // serviceName is what a service may be called: its name is that of a schema, and the beginning of its variables.
 var serviceName = regexp.MustCompile(`^[a-z_][a-z0-9_]*$`)
@@ -60,7 +57,7 @@ func (s *Session) serviceNames() []string {
 	for _, service := range s.program.Services {
 		names = append(names, service.Schema)
 	}
-	for _, name := range strings.FieldsFunc(strings.ToLower(s.environ[servicesVariable]), func(r rune) bool { return r == ',' || unicode.IsSpace(r) }) {
+	for _, name := range variables.ReadServices(s.environ) {
 		if !slices.Contains(names, name) {
 			names = append(names, name)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/internal/variables"
 )
 
 type versionsCommand struct{ DatabaseFlags }
@@ -64,7 +65,7 @@ func judgeVersion(database string, use journal.VersionUse) versionInUse {
 	case v.Current:
 		v.State, v.Advice = versionCurrent, "new work is submitted for it; keep its workers"
 	case v.Workers == 0:
-		v.State, v.Advice = versionStranded, "start its workers, or move its work by running the current binary with KESITA_REPLAY=move"
+		v.State, v.Advice = versionStranded, "start its workers, or move its work by running the current binary with "+variables.ReplayMode+"=move"
 	case v.Unfinished == 0:
 		v.State, v.Advice, v.WorkersCanGo = versionDrained, "its workers can go", true
 	default:

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kesita/platform/cmd/kesita/release"
 	"github.com/kesita/platform/cmd/kesita/signature"
+	"github.com/kesita/platform/internal/variables"
 	"github.com/kesita/platform/worker/operator"
 )
 
@@ -20,9 +21,9 @@ func step(s *operator.Session, format string, arguments ...any) {
 }
 
 func signingKey(s *operator.Session) (ed25519.PrivateKey, error) {
-	key, err := signature.ParseKey(s.Getenv("KESITA_SIGNING_KEY"))
+	key, err := signature.ParseKey(s.Getenv(variables.SigningKey))
 	if err != nil {
-		return nil, operator.Refused(fmt.Errorf("read KESITA_SIGNING_KEY: %w", err))
+		return nil, operator.Refused(fmt.Errorf("read %s: %w", variables.SigningKey, err))
 	}
 	return key, nil
 }
@@ -57,9 +58,9 @@ type releaseCheckCommand struct {
 
 // Run implements kong's command.
 func (c releaseCheckCommand) Run(ctx context.Context, s *operator.Session) error {
-	trusted, err := signature.ParseTrusted(s.Getenv("KESITA_TRUSTED_KEYS"))
+	trusted, err := signature.ParseTrusted(s.Getenv(variables.TrustedKeys))
 	if err != nil {
-		return operator.Refused(fmt.Errorf("read KESITA_TRUSTED_KEYS: %w", err))
+		return operator.Refused(fmt.Errorf("read %s: %w", variables.TrustedKeys, err))
 	}
 	tree := release.Tree{
 		Root: c.Source, Staging: c.Staging, Production: c.Production,

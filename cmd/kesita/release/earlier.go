@@ -13,6 +13,7 @@ import (
 
 	"github.com/kesita/platform/cmd/kesita/image"
 	"github.com/kesita/platform/cmd/kesita/signature"
+	"github.com/kesita/platform/internal/variables"
 )
 
 // This file is about workers that are kept to finish the work of an earlier version. Their image is not of the release, so it needs
@@ -22,7 +23,7 @@ import (
 type variable struct{ Name, Value string }
 
 func marksEarlier(environment []variable) bool {
-	return slices.Contains(environment, variable{"KESITA_EARLIER_VERSION", "true"})
+	return slices.Contains(environment, variable{variables.EarlierVersion, "true"})
 }
 
 // keptImage is the image of a worker that is kept.

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+
+	"github.com/kesita/platform/internal/variables"
 )
 
 // tool is the image of the command line, which is never a worker and may be in a release that does not use it.
@@ -183,7 +185,7 @@ func runsService(image string, args []string) bool {
 func (r review) noteHelper(address string, images, args []string, environment []variable) {
 	name := r.checkImages(address, images)
 	r.helpers[name]++
-	if slices.Index(args, "replay") == 0 || slices.Contains(environment, variable{"KESITA_REPLAY", "gate"}) {
+	if slices.Index(args, "replay") == 0 || slices.Contains(environment, variable{variables.ReplayMode, string(variables.Gate)}) {
 		r.needWorker[name]++
 	}
 }

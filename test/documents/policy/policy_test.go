@@ -42,6 +42,13 @@ func rules() []rule {
 			good:      []string{"time.Duration(n) * time.Second", "age.Round(time.Second)"},
 		},
 		{
+			name: "KESITA_ variables are named in internal/variables", why: "--help and the manual's table are made from its list",
+			in: `^(cmd|coordination|internal|worker)/.*\.go$`, except: tests + `|^internal/variables/`,
+			forbidden: "[\"`]KESITA_[A-Z0-9_]+=?[\"`]",
+			bad:       []string{`os.Getenv("KESITA_DRAIN_TIME")`, "const name = `KESITA_SERVICES`", `"KESITA_REPLAY=" + mode`},
+			good:      []string{`const prefix = "KESITA_"`, `help:"Sign with KESITA_SIGNING_KEY"`, "// KESITA_REPLAY is set"},
+		},
+		{
 			name: "SQL lives in .sql files", why: "there a database's administrator finds it",
 			in: production, except: tests + `|^coordination/internal/undocumented/`, // it recognises the SDK's statements by their text
 			forbidden: "(?i)[\"`]\\s*(select\\s+(\\$|\\*|\\d|\\w+[(.]|.*\\sfrom\\s)|insert\\s+into\\s|update\\s+\\S+\\s+set\\s|delete\\s+from\\s|with\\s+\\w+\\s+as\\s+\\(|" +
