@@ -1,5 +1,5 @@
-// Package boot names a worker's exit statuses and the error that app.Service.CheckSettings wraps.
-// It is meant for services that were written for the first release.
+// Package boot remains for programs of the first release, and new applications do not need it. It names a worker's exit statuses and
+// the error that app.Service.CheckSettings wraps.
 //
 // Deprecated: use package [coordination].
 package boot

@@ -1,8 +1,6 @@
-// Package event writes the log. Each line has an operation and a reason from fixed lists, on which
-// alerts and runbooks rely. Catalog describes them all. A line never contains a payload or a
-// secret.
-//
-// Only Log, with the operations and reasons, is meant for services, which get it from worker/app.
+// Package event writes Kesita's log, and applications do not need it except for the [Log] that worker/app gives them, with its
+// operations and reasons. Each line has an operation and a reason from fixed lists, on which alerts and runbooks rely. Catalog
+// describes them all. A line never contains a payload or a secret.
 package event
 
 import (

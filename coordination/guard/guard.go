@@ -1,4 +1,5 @@
-// Package guard names the fenced connection pool of app.Worker.Pool. It is meant for services that were written for the first release.
+// Package guard remains for programs of the first release, and new applications do not need it. It names the fenced connection pool of
+// app.Worker.Pool.
 //
 // Deprecated: use package [lease].
 package guard

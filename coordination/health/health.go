@@ -1,5 +1,5 @@
-// Package health names the readiness checks that a service adds with app.Worker.AddCheck.
-// It is meant for services that were written for the first release.
+// Package health remains for programs of the first release, and new applications do not need it. It names the readiness checks that a
+// service adds with app.Worker.AddCheck.
 //
 // Deprecated: use package [monitor].
 package health

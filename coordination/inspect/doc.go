@@ -1,4 +1,4 @@
-// Package inspect answers an operator's questions. It is not meant for services.
+// Package inspect answers the questions of the operator's commands, and applications do not need it.
 //
 //   - [Database] checks that the fence is complete and that all work is making progress.
 //   - [Workflow] and [Unfinished] explain why workflows are not making progress.

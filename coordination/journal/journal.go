@@ -1,5 +1,5 @@
-// Package journal is the only code that knows the tables of the DBOS SDK, so it is the package to
-// review when the SDK is upgraded. It is not meant for services, which use package workflow.
+// Package journal is Kesita's own access to the tables of DBOS, and applications do not need it. They use package workflow. Review
+// this package and internal/undocumented when the SDK is upgraded, because no other code knows those tables.
 //
 // Decisions about workflows are made by functions in the database, each in one transaction. The Go
 // code mostly calls those functions and decodes their results.

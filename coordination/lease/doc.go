@@ -1,7 +1,6 @@
-// Package lease decides which workers may write. Each worker process holds a lease in PostgreSQL,
-// and triggers refuse the writes of a process whose lease has ended. The connections that this
-// package opens carry the executor's ID, which the triggers check. Only Pool is meant for services,
-// which get it from worker/app.
+// Package lease decides which workers may write, and applications do not need it except for the [Pool] that worker/app gives them.
+// Each worker process holds a lease in PostgreSQL, and triggers refuse the writes of a process whose lease has ended. The connections
+// that this package opens carry the executor's ID, which the triggers check.
 //
 // Only the database's clock decides whether a lease is valid. The local clock is used to stop
 // trusting a lease: that happens Timing.Lease after the last successful renewal was sent.

@@ -1,5 +1,5 @@
-// Package loop runs a function periodically in the background until it is stopped. Every background
-// task of a worker is such a loop. It is not meant for services.
+// Package loop runs a worker's background tasks, and applications do not need it. Each task is a function that runs periodically until
+// it is stopped.
 package loop
 
 import (

@@ -1,5 +1,4 @@
-// Package monitor detects stalls in a worker and around it. Only Check is meant for services, which
-// pass it to worker/app.
+// Package monitor detects stalls in a worker and around it, and applications do not need it except to pass a [Check] to worker/app.
 //
 //   - [Watchdog] and [Probe] detect that the worker itself has stopped making progress.
 //   - [Queues] detects a queue that this worker has stopped serving.

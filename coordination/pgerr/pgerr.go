@@ -1,5 +1,5 @@
-// Package pgerr classifies database errors, and says whether a retry can succeed. It is meant for
-// services too. An error that it does not recognise has the class Unknown, and is never retried.
+// Package pgerr classifies database errors for Kesita, and applications do not need it unless they want to know whether a retry of
+// their own can succeed. An error that it does not recognise has the class Unknown, and is never retried.
 package pgerr
 
 import (

@@ -1,5 +1,4 @@
-// Package recovery moves or ends the work that has no worker. It is not meant for services. It has
-// four background tasks:
+// Package recovery moves or ends the work that has no worker, and applications do not need it. It has four background tasks:
 //
 //   - [LostWorkers] takes over the workflows of lost workers. Start there to follow a takeover.
 //   - [Claims] returns strays, which this process has claimed but is not running.

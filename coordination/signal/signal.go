@@ -1,5 +1,5 @@
-// Package signal names a worker's log, and the operations and reasons of its lines and readiness checks.
-// It is meant for services that were written for the first release.
+// Package signal remains for programs of the first release, and new applications do not need it. It names a worker's log, and the
+// operations and reasons of its lines and readiness checks.
 //
 // Deprecated: use package [event].
 package signal

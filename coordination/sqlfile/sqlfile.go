@@ -1,4 +1,5 @@
-// Package sqlfile reads named queries from an embedded .sql file. It is meant for services too.
+// Package sqlfile reads named queries from an embedded .sql file, and applications do not need it unless they want to keep their own
+// SQL that way.
 package sqlfile
 
 import "strings"

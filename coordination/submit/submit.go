@@ -1,5 +1,5 @@
-// Package submit enqueues workflows from a process that is not a worker.
-// It is meant for services that were written for the first release.
+// Package submit remains for programs of the first release, and new applications do not need it. It enqueues workflows from a process
+// that is not a worker.
 //
 // Deprecated: use [workflow.OpenClient], whose client can also follow, message and cancel workflows.
 package submit

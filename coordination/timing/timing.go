@@ -1,5 +1,5 @@
-// Package timing defines every duration that Kesita uses. Only Timing is meant for services, which
-// get it from worker/app.
+// Package timing defines every duration that Kesita uses, and applications do not need it except for the [Timing] that worker/app
+// gives them or coordination.Config takes.
 //
 // The durations in a [Timing] form a profile, and scale together. [Timing.Validate] refuses a
 // profile whose durations contradict each other, because two workers could then act as the owner of

@@ -42,11 +42,9 @@ type openCall struct {
 	since time.Time
 }
 
-// Calling records that the step of ctx is sending a request to host. Call answered with the HTTP
-// status of the response, or with 0 if there was none. The status decides whether [RunStep] retries
-// a failed step, and the host appears in the logs. Outside a step, Calling does nothing.
-//
-// coordination.Runtime.Transport calls it for each request, so services rarely need to.
+// Calling is how coordination.Runtime.Transport records that the step of ctx is sending a request to host, and applications do not
+// need it unless they use another transport. Call answered with the HTTP status of the response, or with 0 if there was none. The
+// status decides whether [RunStep] retries a failed step, and the host appears in the logs. Outside a step, Calling does nothing.
 func Calling(ctx context.Context, host string) (answered func(status int)) {
 	c, ok := ctx.Value(callsKey{}).(*calls)
 	if !ok {

@@ -20,7 +20,7 @@ import (
 	"github.com/kesita/platform/internal/tracing"
 )
 
-// HostConfig holds the dependencies of a [Host]. Services do not need it.
+// HostConfig holds the dependencies of a [Host], and applications do not need it.
 type HostConfig struct {
 	Store  journal.Store
 	Timing timing.Timing
@@ -53,8 +53,8 @@ type HostConfig struct {
 	Traces *tracing.Runs
 }
 
-// Host runs the workflows of one executor. coordination.Open creates it. Its methods are exported
-// for package coordination and the test kit, and services do not need them.
+// Host runs the workflows of one executor, and applications do not need it. coordination.Open creates it. Its methods are exported for
+// package coordination and the test kit.
 type Host struct {
 	config HostConfig
 	sdk    dbos.Context
@@ -87,8 +87,7 @@ type Host struct {
 	transactions journal.Store
 }
 
-// NewHost returns a Host without workflows. A worker must call [Host.Attach] before it registers
-// any.
+// NewHost returns a Host without workflows, and applications do not need it. A worker must call [Host.Attach] before it registers any.
 func NewHost(config HostConfig) *Host {
 	registerFailureType()
 	config.Limits = config.Limits.withDefaults()

@@ -10,8 +10,7 @@ import (
 	"github.com/kesita/platform/coordination/journal"
 )
 
-// Rehearsal describes one run of a workflow in the test kit, without the SDK. It is exported for
-// package workflowtest, and services do not need it.
+// Rehearsal describes to package workflowtest one run of a workflow without the SDK, and applications do not need it.
 type Rehearsal struct {
 	WorkflowID, Name string
 	Input            json.RawMessage

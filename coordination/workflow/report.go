@@ -61,9 +61,8 @@ func (c *calls) failed(err error) {
 	c.fault, c.pausing = fault, true
 }
 
-// Using records that conn is now used by the step of ctx, or by no step. This lets Kesita name the
-// database session that blocks a slow step. A runtime's pools call it whenever a connection is
-// acquired, and services do not need to.
+// Using is how a runtime's pools record that conn is now used by the step of ctx, or by no step, and applications do not need it. The
+// pools call it whenever a connection is acquired, so that Kesita can name the database session that blocks a slow step.
 func Using(ctx context.Context, conn *pgx.Conn) {
 	const key = "kesita.step"
 	kept, session := conn.PgConn().CustomData(), runfence.PID(conn.PgConn())

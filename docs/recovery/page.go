@@ -1,4 +1,4 @@
-// Package recovery remains so that programs written for earlier releases still compile. It is not meant for services.
+// Package recovery remains so that programs written for earlier releases still compile, and new applications do not need it.
 //
 // Deprecated: the console serves this page at /recovery.
 package recovery

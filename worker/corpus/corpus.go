@@ -1,6 +1,6 @@
-// Package corpus is the corpus service: jobs that read a source - a file, a folder, a bucket, a web page - and make
-// its texts searchable. This root assembles: the way to the bytes is in source, to plain text in worker/document, to passages
-// in split, to their words in words, the tables and the search in index. It is not meant for other services.
+// Package corpus is the corpus service, and applications do not need it unless they call that service. Its jobs read a source - a
+// file, a folder, a bucket, a web page - and make its texts searchable. This root assembles: the way to the bytes is in source, to
+// plain text in worker/document, to passages in split, to their words in words, the tables and the search in index.
 //
 // An application calls Submit, index.Status, index.Faults, index.Cancel and index.Search with the API's login, and index.Remove with the
 // owner's. Each takes a pool or the application's own transaction.

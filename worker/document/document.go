@@ -1,5 +1,5 @@
-// Package document turns a document's bytes into plain text. It finds out which format it is, which encoding, what its title
-// and its headings are. It is not meant for services.
+// Package document turns a document's bytes into plain text for the bundled services, and applications do not need it. It finds out
+// which format it is, which encoding, what its title and its headings are.
 //
 // The bytes decide, not the name or the media type: a PDF that is called notes.txt is a PDF. The text that
 // comes out is valid UTF-8 in NFC, with no control character but the line feed (PostgreSQL stores no NUL, and a snippet may

@@ -1,4 +1,4 @@
-// Package hosts decides where a worker may connect when somebody else chose the URL. It is meant for services.
+// Package hosts decides where a worker may connect, and applications do not need it unless they fetch URLs that somebody else chose.
 //
 // It decides at each connection, about the name and then about the address that is really dialled. So neither a redirect nor a
 // name server that changes its answer leads anywhere else.

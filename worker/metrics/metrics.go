@@ -1,5 +1,6 @@
-// Package metrics has a worker's own metrics, and what workers and the console share to serve and to export theirs. The list is in
-// docs/metrics. Only Exporter is meant for services, which pass one to app.Main.
+// Package metrics has a worker's Prometheus metrics, which docs/metrics lists. An application with a main function of its own serves
+// them with [Attach]. app.Main serves them by itself, and takes an [Exporter] to send them elsewhere too. The rest of the package is
+// what workers and the console share to serve and to export their metrics.
 package metrics
 
 import (

@@ -1,5 +1,6 @@
-// Package migrate brings a service's database up to date: the SDK's catalog, the shared coordination SQL, the
-// service's own migrations, and the rights of its logins. It is not meant for services, which get the command migrate from worker/app.
+// Package migrate brings a service's database up to date: the SDK's catalog, the shared coordination SQL, the service's own
+// migrations, and the rights of its logins. Use it to migrate or adopt a database from your own code. A service that calls app.Main
+// already has the command migrate.
 //
 // Everything belongs to the owner's login; workers own nothing. Run may be repeated, also while workers run, and concurrent runs
 // take turns. It checks its input before it changes anything. Each of its transactions ends by granting the logins their rights and

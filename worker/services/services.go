@@ -1,5 +1,5 @@
-// Package services lists the services that are built, migrated and deployed from this repository. Images, the command
-// line, the Terraform modules and the tests take them from here, so that a new service is one row. It is not meant for services.
+// Package services lists the services that are built, migrated and deployed from this repository, and applications do not need it.
+// Images, the command line, the Terraform modules and the tests take them from here, so that a new service is one row.
 //
 // A service describes itself (app.Service); its schema's name is its name everywhere: of its program in cmd, its
 // image, its database, its variables and its logins.

@@ -1,5 +1,5 @@
-// Package settings names the configuration that app.Service.CheckSettings and app.Worker.Settings hand to a service.
-// It is meant for services that were written for the first release.
+// Package settings remains for programs of the first release, and new applications do not need it. It names the configuration that
+// app.Service.CheckSettings and app.Worker.Settings hand to a service.
 //
 // Deprecated: use package [app].
 package settings

@@ -1,5 +1,5 @@
-// Package command is the kesita command line: the operator's commands of worker/operator, those of the services of this
-// repository, and the commands that make a release. It is not meant for services, which use worker/operator.
+// Package command is the kesita command line, and applications do not need it. It has the operator's commands, which a service takes
+// from worker/operator, those of the services of this repository, and the commands that make a release.
 package command
 
 import (

@@ -1,4 +1,4 @@
-// Package console forwards to the console's new place. It is not meant for services.
+// Package console forwards to the console's new place, and applications do not need it.
 //
 // Deprecated: Use github.com/kesita/platform/worker/operator/console.
 package console

@@ -1,9 +1,7 @@
-// Package image makes the container images of a Go module's programs. It follows the module's Dockerfile, or a default one, without a
-// container engine: the same source tree, version and Go release give the same digest on every machine. An image holds one static
-// program, which is its first process, and an empty /tmp. Root certificates and time zones are in the program; see worker/app.
-// It is not meant for services.
-//
-// The package is behind kesita release build, and is not meant to be imported by services.
+// Package image makes the container images of a Go module's programs for kesita release build, and applications do not need it. It
+// follows the module's Dockerfile, or a default one, without a container engine: the same source tree, version and Go release give the
+// same digest on every machine. An image holds one static program, which is its first process, and an empty /tmp. Root certificates
+// and time zones are in the program; see worker/app.
 package image
 
 import (

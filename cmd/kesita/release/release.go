@@ -1,7 +1,6 @@
-// Package release decides whether a release may go to production. It reads files and a registry, and changes nothing: git has the history,
-// Terraform plans and applies, and the workflows in .github say when. See docs/release.md. It is not meant for services.
-//
-// The package is behind kesita release check, and is not meant to be imported by services.
+// Package release decides for kesita release check whether a release may go to production, and applications do not need it. It reads
+// files and a registry, and changes nothing: git has the history, Terraform plans and applies, and the workflows in .github say when.
+// See docs/release.md.
 package release
 
 import (

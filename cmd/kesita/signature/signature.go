@@ -1,5 +1,5 @@
-// Package signature signs documents with Ed25519, in DSSE envelopes: the form that cosign and in-toto read.
-// It is not meant for services.
+// Package signature signs the images and the evidence of a release, and applications do not need it. It uses Ed25519, in DSSE
+// envelopes: the form that cosign and in-toto read.
 package signature
 
 import (

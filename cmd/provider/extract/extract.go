@@ -1,7 +1,6 @@
-// Package extract picks the sentences that carry a text: a sentence counts for
-// the frequency of its words and for its place in its paragraph. No model, no
-// randomness: the same text always gives the same extract. It is pure, knows
-// nothing of HTTP or receipts, and answers a text without any word with nothing. It is not meant for services.
+// Package extract picks the sentences that carry a text for the demo's summary provider, and applications do not need it. A sentence
+// counts for the frequency of its words and for its place in its paragraph. No model, no randomness: the same text always gives the
+// same extract. It is pure, knows nothing of HTTP or receipts, and answers a text without any word with nothing.
 package extract
 
 import (

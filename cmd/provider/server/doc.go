@@ -1,8 +1,6 @@
-// Package server is a small summary provider: an HTTP server that answers the
-// contract in worker/product/contract with extracts made by
-// cmd/provider/extract. The demo and the tests run it; production points
-// PROVIDER_URL at any endpoint with the same contract. It asks the user about each
-// gap in a text, which is written [ask: QUESTION]. It is not meant for services.
+// Package server is a small summary provider, and applications do not need it. It is an HTTP server that answers the contract in
+// worker/product/contract with extracts made by cmd/provider/extract. The demo and the tests run it; production points PROVIDER_URL at
+// any endpoint with the same contract. It asks the user about each gap in a text, which is written [ask: QUESTION].
 //
 // It remembers each key that it executed, but only in memory: a restarted
 // provider executes a key again, and the journal file, which outlives the

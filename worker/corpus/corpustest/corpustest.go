@@ -1,5 +1,5 @@
-// Package corpustest gives tests a migrated corpus database of their own. Tests only. It fails the test when anything
-// goes wrong. It is not meant for other services.
+// Package corpustest gives the corpus service's tests a migrated database of their own, and applications do not need it. It fails the
+// test when anything goes wrong.
 package corpustest
 
 import (

@@ -1,5 +1,6 @@
-// Package index reads and writes the corpus' tables: jobs, what their sources held, documents, passages, and the search over
-// them. It is the only place that knows their SQL. It is not meant for other services.
+// Package index reads and writes the corpus service's tables, and applications do not need it unless they call that service. The
+// tables hold jobs, what their sources held, documents and passages, and this package also searches them. It is the only place that
+// knows their SQL.
 //
 // What a job writes is fenced by its attempt (Fence): the first statement of each of its transactions holds the job's row
 // and finds no row when a later attempt has begun, and the answer is ErrSuperseded. This stands beside the lease guard and

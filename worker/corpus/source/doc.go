@@ -1,5 +1,5 @@
-// Package source lists and opens the documents behind a path, a file URL, a bucket URL or an HTTP URL.
-// It is not meant for other services.
+// Package source lists and opens the corpus service's documents, and applications do not need it. A source is a path, a file URL, a
+// bucket URL or an HTTP URL.
 //
 // A listing is what was there at that moment, sorted by URI. One document is a stream with a limit on its size: nothing is read
 // into memory here, and nothing past the limit is read at all.

@@ -1,4 +1,4 @@
-// Package split cuts a document into passages, the unit of search. It is not meant for other services.
+// Package split cuts a document into passages, the unit of the corpus service's search, and applications do not need it.
 //
 // A passage never crosses a section. It holds as many whole paragraphs as fit; a paragraph that does not fit is cut
 // after a sentence, a sentence that does not fit between words, a word that does not fit between characters. Passages do not

@@ -1,6 +1,6 @@
-// Package words cuts passages and queries into the words by which they are compared. PostgreSQL stores and matches them, but its
-// own parser is not used: it drops what stands in angle brackets, keeps paths and addresses in one piece, finds no word in Chinese,
-// Japanese or Thai, and depends on the server's locale. It is not meant for other services.
+// Package words cuts passages and queries into the words that the corpus service compares, and applications do not need it. PostgreSQL
+// stores and matches them, but its own parser is not used: it drops what stands in angle brackets, keeps paths and addresses in one
+// piece, finds no word in Chinese, Japanese or Thai, and depends on the server's locale.
 //
 // In a script without spaces each character counts as a word, and a query for several is a phrase. That needs no dictionary, and so
 // finds names and new words too.

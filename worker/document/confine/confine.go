@@ -1,5 +1,6 @@
-// Package confine reads the documents of strangers in a child process, which is held to a bound of memory and of time. Go cannot
-// stop a parser inside of a process, and a worker that runs out of memory loses all its workflows. It is not meant for services.
+// Package confine runs the document parser in a child process, and applications do not need it. The documents come from strangers, so
+// the child is held to a bound of memory and of time. Go cannot stop a parser inside of a process, and a worker that runs out of
+// memory loses all its workflows.
 //
 // The child is the same program. Its main, and the TestMain of tests that read this way, begin with:
 //

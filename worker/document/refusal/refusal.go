@@ -1,4 +1,4 @@
-// Package refusal lists the reasons why a document or a whole source is not read. It is not meant for services.
+// Package refusal lists the reasons why a document or a whole source is not read, and applications do not need it.
 //
 // A code is what is stored, logged and counted; the text behind it is for people. Whoever meets the fault chooses the
 // code, once. An error without a code is no refusal but a fault of the platform, and never recorded against a

@@ -1,6 +1,6 @@
-// Package console serves the pages of the console command: what needs a person now, and what to type. It has the reader's login and
-// changes nothing. Services get it through operator.Commands, and need this package only to serve the pages themselves.
-// It is not meant for services, which get the console from worker/operator.
+// Package console serves the pages of the console command, and applications do not need it unless they serve those pages themselves.
+// They get the command from operator.Commands. The pages say what needs a person now, and what to type. The console has the reader's
+// login and changes nothing.
 package console
 
 import (

@@ -1,6 +1,6 @@
-// Package client is the product for an application: it submits, reads, answers and cancels tasks, and revises documents, as one
-// user of one tenant. The database checks the user's key at each call; the API's login alone can do nothing.
-// It is meant for services and applications that call the product.
+// Package client calls the product service, and applications do not need it unless they use that service. It submits, reads, answers
+// and cancels tasks, and revises documents, as one user of one tenant. The database checks the user's key at each call; the API's
+// login alone can do nothing.
 //
 // Every method takes a pool, a connection or the application's own transaction. In a transaction the call takes effect with
 // the commit, and a Refusal leaves the transaction usable. Each method may return ErrNotAllowed, and each that names a task

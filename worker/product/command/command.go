@@ -1,4 +1,4 @@
-// Package command has the commands of the product service, for the kesita command line. It is not meant for other services.
+// Package command has the product service's commands for the kesita command line, and applications do not need it.
 package command
 
 import "github.com/kesita/platform/worker/operator"

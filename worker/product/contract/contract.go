@@ -1,7 +1,6 @@
-// Package contract is the HTTP contract between the product worker and a
-// summary provider: paths, headers, bodies, and refusal codes. Any endpoint
-// that keeps it can stand in for the provider that ships here. The package
-// holds no behaviour and imports nothing of ours. It is not meant for other services.
+// Package contract is the HTTP contract between the product worker and a summary provider, and applications do not need it. It has the
+// paths, headers, bodies and refusal codes. Any endpoint that keeps it can stand in for the provider that ships here. The package
+// holds no behaviour and imports nothing of ours.
 //
 // The promise that matters most: a provider stores its answer under the
 // idempotency key. The same key with the same body is answered with the stored

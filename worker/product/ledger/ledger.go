@@ -1,5 +1,5 @@
-// Package ledger asks the control ledger, a database of somebody else, whether a
-// tenant's work is admitted. Every statement runs in a read-only transaction. It is not meant for other services.
+// Package ledger is the product service's access to the control ledger, and applications do not need it. It asks the ledger, a
+// database of somebody else, whether a tenant's work is admitted. Every statement runs in a read-only transaction.
 //
 // Without an answer nobody is admitted. The errors of Admit hold no database
 // error, because a ledger that is down must not look like the worker's own

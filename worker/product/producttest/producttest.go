@@ -1,6 +1,5 @@
-// Package producttest gives tests a migrated product database of their own and
-// the rows that most of them start from. Tests only.
-// It fails the test when anything goes wrong. It is not meant for other services.
+// Package producttest gives the product service's tests a migrated database of their own, and applications do not need it. It also has
+// the rows that most of them start from. It fails the test when anything goes wrong.
 package producttest
 
 import (

@@ -1,5 +1,6 @@
-// Package purge deletes: all that a tenant has, when an operator asks for it, and finished tasks after their retention. Both
-// workflows delete in small batches until nothing is left, so any worker can go on at any point. It is not meant for other services.
+// Package purge has the product service's workflows that delete, and applications do not need it. One deletes all that a tenant has,
+// when an operator asks for it, and the other deletes finished tasks after their retention. Both workflows delete in small batches
+// until nothing is left, so any worker can go on at any point.
 //
 // A purge has no failed state. One whose workflow is quarantined stays open, and its tenant closed, until an operator lets
 // it run again: worker/product/docs/purge.md.

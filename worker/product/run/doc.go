@@ -1,5 +1,5 @@
-// Package run is the workflow product.run: one generation of one task, from the
-// document's revision over the provider's answer to a new revision. It is not meant for other services.
+// Package run is the workflow product.run, and applications do not need it. It runs one generation of one task, from the document's
+// revision over the provider's answer to a new revision.
 //
 //	load -> summarise -> publish -> settle
 //

@@ -1,6 +1,6 @@
-// Package store reads and writes the product's tables (schema product): tenants,
-// documents with revisions, tasks with generations, runs, provider receipts,
-// questions, epochs. It is for workers and operators; an application uses package client. It is not meant for other services.
+// Package store reads and writes the product service's tables for its workers and operators, and applications do not need it. They use
+// package client. The schema product has tenants, documents with revisions, tasks with generations, runs, provider receipts, questions
+// and epochs.
 //
 // Its statements check three things, each by itself: the tenant, on every
 // statement; the generation, checked under the task's row lock wherever work

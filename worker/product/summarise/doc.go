@@ -1,6 +1,5 @@
-// Package summarise is the product's client of a summary provider: one call, a
-// bounded number of attempts, and an answer to the question that matters after
-// a failure: may the provider have acted?
+// Package summarise is the product service's client of a summary provider, and applications do not need it. It makes one call with a
+// bounded number of attempts, and answers the question that matters after a failure: may the provider have acted?
 //
 // The protocol is in worker/product/contract. The client never logs, and no error of it
 // holds a text, a URL or an error of the network: what comes out is a sentinel with a
@@ -20,6 +19,4 @@
 // that there is none: neither a refusal nor silence proves that nothing was done. Errors of
 // the platform, from BeforeSend or from the transport's own lease check, pass
 // through as they are.
-//
-// It is not meant for other services.
 package summarise

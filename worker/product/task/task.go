@@ -1,8 +1,7 @@
-// Package task holds the words of the product domain that every other product
-// package shares: the input and name of the workflow, the states of tasks and
-// runs, the closed list of failure codes, and what a document may be. It is pure
-// and imports no database, no HTTP and no workflow engine. Its answer to bad
-// input is a sentinel error that says why, never the input. It is not meant for other services.
+// Package task holds the words that the product service's packages share, and applications do not need it except for those that they
+// meet in package client. These are the input and name of the workflow, the states of tasks and runs, the closed list of failure codes,
+// and what a document may be. It is pure and imports no database, no HTTP and no workflow engine. Its answer to bad input is a
+// sentinel error that says why, never the input.
 package task
 
 import (
