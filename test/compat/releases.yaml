@@ -4,9 +4,21 @@
 # checks:   the checks that apply. Without this key, all do, except formats and schema.
 # except:   checks of something that the release did not have yet.
 # nightly:  slow checks that add little to those of a newer release. Only `make compat FORMATS=1`, a part of `make check`, runs them.
-# accepted: by check, differences that break no user, each with the reason. The key is the line that the check reports.
+# accepted: by check, differences that break no user and new names of machinery, each with the reason. The key is the line that the check reports.
 
 - commit: ba3f66a3c5c4c6dab4c45397e526c1b11f78cb1b
+  accepted:
+    machinery:
+      coordination/lease.Identity.ReadCommits is new: Package coordination calls it when a worker opens, and it sets an unexported field of Identity.
+      coordination/timing.Timing.ConnectAny is new: Packages coordination and lease share this timeout, which has to scale with the profile.
+      coordination/recovery.LostWorkers.WatchPeers is new: &watch
+        Package coordination starts the poll of the peers through it, so that every takeover begins in package recovery.
+      coordination/recovery.Watch is new: *watch
+      coordination/recovery.Watch.Journal is new: *watch
+      coordination/recovery.Watch.Lease is new: *watch
+      coordination/recovery.Watch.MayVanish is new: *watch
+      coordination/recovery.Watch.Polled is new: *watch
+      coordination/recovery.Watch.Silence is new: *watch
 
 - commit: 1121f21bc244b2a63618e4848c4239099ccdc2ed
   nightly: [output, rolling]

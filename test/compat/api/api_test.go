@@ -18,13 +18,15 @@ func TestGoAPI_KeepsAllThatAReleaseExported(t *testing.T) {
 	})
 }
 
+func load(t *testing.T, dir string) api.API {
+	loaded, err := api.Load(t.Context(), dir)
+	require.NoError(t, err)
+	require.NotEmpty(t, loaded.Packages)
+	return loaded
+}
+
 func breaks(t *testing.T, oldDir, currentDir string) []string {
-	old, err := api.Load(t.Context(), oldDir)
-	require.NoError(t, err)
-	require.NotEmpty(t, old.Packages)
-	current, err := api.Load(t.Context(), currentDir)
-	require.NoError(t, err)
-	found, err := api.Breaks(old, current)
+	found, err := api.Breaks(load(t, oldDir), load(t, currentDir))
 	require.NoError(t, err)
 	return found
 }
