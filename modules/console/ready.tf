@@ -2,7 +2,7 @@
 resource "terraform_data" "ready" {
   provisioner "local-exec" {
     command     = "sh await-revision.sh"
-    working_dir = path.module
+    working_dir = "${path.module}/../shared"
     environment = { RESOURCE = azurerm_container_app.this.id }
   }
 

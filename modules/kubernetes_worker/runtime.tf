@@ -1,7 +1,7 @@
-# What follows from the runtime, on every platform. `go generate ./test/deployment/terraform` writes runtime.json, and copies it and this
+# What follows from the runtime, on every platform. `go generate ./test/deployment/terraform` writes runtime.json, and copies this
 # file from modules/worker_service to modules/kubernetes_worker. Edit only the original.
 locals {
-  runtime = jsondecode(file("${path.module}/runtime.json"))
+  runtime = jsondecode(file("${path.module}/../shared/runtime.json"))
   timing  = local.runtime.timing_seconds
   port    = tonumber(trimprefix(local.runtime.settings.HTTP_ADDRESS.default, ":"))
 

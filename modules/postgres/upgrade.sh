@@ -4,7 +4,7 @@ set -eu
 [ "$RUNNING" != "$WANTED" ] || exit 0
 
 api_version=2025-08-01
-. ./azure.sh
+. ../shared/azure.sh
 
 answer=$(ask "" --include --request PATCH --header 'Content-Type: application/json' --data "{\"properties\": {\"version\": \"$WANTED\"}}") ||
   fail "Azure refused to upgrade ${RESOURCE##*/} to PostgreSQL $WANTED: $answer"

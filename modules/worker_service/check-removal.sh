@@ -4,7 +4,7 @@
 # image of a release that was refused. The other variables are those of run-job.sh.
 set -eu
 [ -n "$RESOURCE" ] || exit 0 # the replay check is switched off
-. ./azure.sh
+. ../shared/azure.sh
 
 # read_app reads the app, or the path $1 below it, into $answer. If that does not exist, there is nothing to protect: either
 # `terraform destroy` has deleted the app, or it has never run.

@@ -3,7 +3,7 @@
 # Otherwise it prints the end of the job's output and the sentence FAILURE. ENVIRONMENT is the ID of the job's environment.
 # JOB_TEMPLATE, if set, replaces the job's containers for this execution.
 set -eu
-. ./azure.sh
+. ../shared/azure.sh
 
 # print_output reads the lines that $query selects from Log Analytics. They can take minutes to arrive, so it waits until two
 # answers agree. It fails if there is no workspace, or if the caller may not read it.

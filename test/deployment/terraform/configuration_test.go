@@ -42,6 +42,9 @@ func TestEveryRunPasses(t *testing.T) {
 				for _, name := range files(t, folder, "") {
 					b.write(t, place+strings.TrimPrefix(name, folder), read(t, name))
 				}
+				for _, name := range files(t, shared, "") {
+					b.write(t, "alone/"+folder+"/shared/"+filepath.Base(name), read(t, name))
+				}
 			}
 			b.initialise(t, place)
 			out, err := b.terraform(t.Context(), place, "test", "-json")
@@ -56,11 +59,11 @@ func TestEveryRunPasses(t *testing.T) {
 	}
 }
 
-// The example of the page, from a repository that has nothing but this module.
+// The example of the page, from a repository that has nothing but this module and the files that it shares.
 func TestTheWorkerServiceWorksAloneFromGit(t *testing.T) {
 	t.Parallel()
 	b := newBench(t).withCloud(t)
-	b.write(t, "outside/main.tf", "provider \"azurerm\" {\n  features {}\n}\n"+example(t, workerService, b.publish(t, workerService), "v1"))
+	b.write(t, "outside/main.tf", "provider \"azurerm\" {\n  features {}\n}\n"+example(t, workerService, b.publish(t, workerService+" "+shared), "v1"))
 	require.Len(t, after[containerApp](t, b.plan(t, "outside"), "azurerm_container_app"), 1)
 }
 

@@ -51,8 +51,8 @@ type variable struct {
 	Most    *float64 `json:"most"`
 }
 
-// `go generate ./test/deployment/terraform` writes the runtime's numbers into both worker modules. A module reads no files of another,
-// so the Kubernetes module also gets a copy of the formulas that use them.
+// `go generate ./test/deployment/terraform` writes the runtime's numbers into modules/shared. Terraform cannot include a file of
+// locals, so the Kubernetes module gets a copy of the formulas that use them.
 //
 //go:generate env UPDATE_PAGES=1 go test -run TestTheModuleKnowsTheRuntime .
 func TestTheModuleKnowsTheRuntime(t *testing.T) {
@@ -61,9 +61,8 @@ func TestTheModuleKnowsTheRuntime(t *testing.T) {
 	require.NoError(t, err)
 	current = append(current, '\n')
 	for name, text := range map[string]string{
-		workerService + "/runtime.json":    string(current),
-		kubernetesWorker + "/runtime.json": string(current),
-		kubernetesWorker + "/runtime.tf":   read(t, workerService+"/runtime.tf"),
+		shared + "/runtime.json":         string(current),
+		kubernetesWorker + "/runtime.tf": read(t, workerService+"/runtime.tf"),
 	} {
 		if os.Getenv("UPDATE_PAGES") != "" {
 			require.NoError(t, os.WriteFile(filepath.Join(source, name), []byte(text), 0o644))

@@ -68,17 +68,9 @@ func TestTheEnvironmentsAreMadeOfTheExample(t *testing.T) {
 	}
 }
 
-// No module reads another one's files, so the console has copies.
 func TestTheConsoleWaitsAsAWorkerDoes(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"/ready.tf", "/await-revision.sh", "/azure.sh"} {
-		require.Equal(t, read(t, workerService+name), read(t, "modules/console"+name), name)
-	}
-}
-
-func TestPostgresSignsInAsAWorkerDoes(t *testing.T) {
-	t.Parallel()
-	require.Equal(t, read(t, workerService+"/azure.sh"), read(t, "modules/postgres/azure.sh"))
+	require.Equal(t, read(t, workerService+"/ready.tf"), read(t, "modules/console/ready.tf"))
 }
 
 // A refusal says what is wrong and what to write instead: who reads it wants to go on.

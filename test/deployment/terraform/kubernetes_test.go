@@ -84,7 +84,7 @@ func (b bench) publish(t *testing.T, folders string) string {
 func TestKubernetes_TheWorkerWorksAloneFromGitAndIsProbedAsOnAzure(t *testing.T) {
 	t.Parallel()
 	b := newBench(t).withCloud(t)
-	repository := b.publish(t, kubernetesWorker)
+	repository := b.publish(t, kubernetesWorker+" "+shared)
 	b.write(t, "outside/main.tf", example(t, kubernetesWorker, repository, "v1"))
 	pod := after[workload](t, b.plan(t, "outside"), "kubernetes_deployment_v1")[0].Spec[0].Template[0].Spec[0]
 

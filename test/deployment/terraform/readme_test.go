@@ -41,6 +41,7 @@ func TestTheModulesPagesAreCurrent(t *testing.T) {
 const (
 	workerService    = "modules/worker_service"
 	kubernetesWorker = "modules/kubernetes_worker"
+	shared           = "modules/shared"
 )
 
 // example calls a module from a git repository at ref, with the values of its tests.
