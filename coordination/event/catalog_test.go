@@ -71,7 +71,7 @@ func TestEveryStartupVerdictIsInTheCatalog(t *testing.T) {
 			known[l.Reason] = true
 		}
 	}
-	source, err := os.ReadFile("../boot.go")
+	source, err := os.ReadFile("../errors.go")
 	require.NoError(t, err)
 	names := declared(t)
 	verdicts := regexp.MustCompile(`(?:fatal\(|Reason: )event\.(\w+)`).FindAllStringSubmatch(string(source), -1)

@@ -14,17 +14,17 @@ import (
 // deciders are the files that choose the reason of an operation's line at run time; everywhere else both stand in the call.
 func deciders() map[event.Operation][]string {
 	verdicts := []string{
-		"../runtime.go", "../launch.go", "../transport.go", "../monitor/queues.go", "../workflow/register.go", "../workflow/panic.go", "../workflow/step.go",
+		"../open.go", "../services.go", "../transport.go", "../monitor/queues.go", "../workflow/register.go", "../workflow/panic.go", "../workflow/step.go",
 	}
 	return map[event.Operation][]string{
-		event.Startup:           {"../boot.go"},
+		event.Startup:           {"../errors.go"},
 		event.Watchdog:          verdicts,
-		event.Readiness:         append([]string{"../readiness.go", "../monitor/readiness.go"}, verdicts...), // an ended worker's is its verdict
-		event.Shutdown:          {"../shutdown.go"},
-		event.Recovery:          {"../recovery/lost_workers.go", "../monitor/stuck_work.go"},
+		event.Readiness:         append([]string{"../health.go", "../monitor/readiness.go"}, verdicts...), // an ended worker's is its verdict
+		event.Shutdown:          {"../stop.go"},
+		event.Recovery:          {"../recovery/takeover.go", "../monitor/stuck_work.go"},
 		event.RecoveryExhausted: {"../recovery/quarantine.go"},
 		event.Stray:             {"../recovery/claims.go"},
-		event.Workflow:          {"../sdklog.go", "../workflow/step.go"},
+		event.Workflow:          {"../log.go", "../workflow/step.go"},
 	}
 }
 
