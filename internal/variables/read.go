@@ -15,10 +15,14 @@ import (
 var ErrConfiguration = errors.New("invalid configuration")
 
 // Lookup returns the value of a variable among NAME=value entries, without the white space around it. The last entry counts.
-func Lookup(environ []string, variable string) (value string) {
+func Lookup(environ []string, variable string) string { return strings.TrimSpace(Exact(environ, variable)) }
+
+// Exact is Lookup with the white space. It is for the variables that choose what a process does, where a blank value must be an
+// error and not the default.
+func Exact(environ []string, variable string) (value string) {
 	for _, entry := range environ {
 		if rest, found := strings.CutPrefix(entry, variable+"="); found {
-			value = strings.TrimSpace(rest)
+			value = rest
 		}
 	}
 	return value
@@ -74,7 +78,7 @@ func ReadWorker(environ []string) (Worker, []error) {
 		Replay: Replay{
 			Mode:             Mode(r.oneOf(ReplayMode, string(Check), string(Gate), string(Move))),
 			AcceptDoubts:     r.oneOf(ReplayDoubtful, "refuse", "accept") == "accept",
-			Summary:          Lookup(environ, ReplaySummary),
+			Summary:          Exact(environ, ReplaySummary),
 			VerdictInSummary: r.oneOf(ReplayVerdict, "status", "summary") == "summary",
 			WorkersMove:      r.flag(MoveWorkflows),
 		},
@@ -131,7 +135,7 @@ func (r *reader) refuse(format string, args ...any) {
 }
 
 func (r *reader) oneOf(name string, allowed ...string) string {
-	if value := Lookup(r.environ, name); value == "" || slices.Contains(allowed, value) {
+	if value := Exact(r.environ, name); value == "" || slices.Contains(allowed, value) {
 		return value
 	}
 	r.refuse("%s must be one of: %s", name, strings.Join(allowed, ", "))
@@ -139,7 +143,7 @@ func (r *reader) oneOf(name string, allowed ...string) string {
 }
 
 func (r *reader) flag(name string) bool {
-	text := Lookup(r.environ, name)
+	text := Exact(r.environ, name)
 	set, err := strconv.ParseBool(text)
 	if err != nil && text != "" {
 		r.refuse("%s must be true or false", name)

@@ -122,3 +122,12 @@ func TestReadTrustNetwork_NeedsTheWordTrue(t *testing.T) {
 		require.Equal(t, want, variables.ReadTrustNetwork(map[string]string{"KESITA_TRUST_NETWORK": value}), value)
 	}
 }
+
+// A replay job whose template has left the variable blank must not become a worker.
+func TestReadWorker_RefusesABlankMode(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{variables.ReplayMode, variables.EarlierVersion, variables.MoveWorkflows, variables.ReplayDoubtful} {
+		_, faults := variables.ReadWorker([]string{name + "= \n"})
+		require.Len(t, faults, 1, name)
+	}
+}

@@ -62,7 +62,7 @@ func Main(ctx context.Context, service Service, args, environ []string, stdout, 
 			Service: service, Args: flags.Args()[1:], Environ: environ, Stdin: os.Stdin, Stdout: stdout, Stderr: stderr,
 		})
 	}
-	if variables.Lookup(environ, variables.ReplayMode) != "" {
+	if variables.Exact(environ, variables.ReplayMode) != "" {
 		return replayWith(ctx, Invocation{Service: service, Environ: environ, Stdout: stdout, Stderr: stderr})
 	}
 	return untilSignalled(ctx, func(ctx context.Context) int { return run(ctx, service, environ, stdout, stderr, exporters) })
