@@ -37,8 +37,10 @@ func (managedRuns) fenceOf(ctx context.Context) *runfence.Run {
 	return run
 }
 
-// Package workflow learns of both by itself: of the first from the fence, and of the second from the error.
-func (managedRuns) surrender(string)                 {}
+// surrender does nothing, because a run of package workflow notices that its fence has ended.
+func (managedRuns) surrender(string) {}
+
+// noteFault does nothing, because package workflow examines the errors of its steps.
 func (managedRuns) noteFault(context.Context, error) {}
 
 // plainRuns adds the workflows that are registered directly with the SDK.

@@ -83,8 +83,8 @@ type Runtime struct {
 	statsMu sync.Mutex
 	stats   map[string][]func() *pgxpool.Stat
 
-	// mu keeps the launch, the drain and the stop of an adopted application apart, because they come
-	// from different goroutines. It guards the fields below.
+	// mu keeps the launch, the drain and the stop apart, because they may come from different goroutines.
+	// The fields below are written under it. services and launched do not change after the launch.
 	mu       sync.Mutex
 	services loop.Group
 	// stops is set when the application has told the SDK to stop.

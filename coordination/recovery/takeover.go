@@ -26,7 +26,7 @@ const scanLimit = 100
 //   - A peer has no session any more. [LostWorkers.WatchPeers] notices that, and calls [LostWorkers.TakeVanished].
 //   - A peer has fallen silent. WatchPeers calls [LostWorkers.TakeSilent].
 //
-// All three end in takeOver, which has the database revoke the lease and put the workflows back into their
+// All three end in takeOver, which asks the database to revoke the lease and to put the workflows back into their
 // queues, in one transaction. That is recover_executor in journal/sql/recovery_takeover.sql, which also
 // decides who loses an attempt. The conditions for the two early ways are in recovery_early.sql and
 // lease/sql/silence.sql.

@@ -9,7 +9,7 @@ import (
 )
 
 // Route continues the trace of a request's traceparent header in the request's context. The span is
-// named after pattern, because the URL may contain a user's data. class is as Runs.Class.
+// named after pattern, because the URL may contain a user's data. class names the kind of an error, and must not be nil.
 func Route(pattern string, next http.Handler, class func(error) string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ctx := propagation.TraceContext{}.Extract(r.Context(), propagation.HeaderCarrier(r.Header))

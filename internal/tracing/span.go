@@ -57,7 +57,7 @@ type Span struct {
 	tracer trace.Tracer
 	// attrs are repeated on the spans that Record makes.
 	attrs []attribute.KeyValue
-	// class is as Runs.Class.
+	// class names the kind of an error, in place of its text.
 	class func(error) string
 }
 

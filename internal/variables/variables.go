@@ -1,4 +1,4 @@
-// Package variables lists and reads the environment variables that begin with KESITA_. The programs' --help and the table in
+// Package variables lists and reads the environment variables that begin with KESITA_. A service's --help and the table in
 // docs/configuration.md are made from this list.
 package variables
 
