@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
@@ -115,31 +114,20 @@ func (r *Runtime) checkInstallation(ctx context.Context) error {
 	return installation.Check(ctx, r.control, r.settings.Installation)
 }
 
-// namedTables is the most unguarded tables that one log line lists.
-const namedTables = 20
-
-// checkAdoption applies two rules for an adopted database. Its history predates Kesita, so nothing
-// is deleted unless a retention is set. Its tables come from a migration tool that does not know
-// the fence, so a table without the guard causes a warning and does not stop the start.
+// checkAdoption finds out whether the database was adopted. Its history then predates Kesita, so nothing is
+// deleted unless a retention is set.
 func (r *Runtime) checkAdoption(ctx context.Context) error {
 	adoption, err := lease.ReadAdoption(ctx, r.control)
 	if err != nil || adoption == nil {
 		return err
 	}
 	r.adoptedDatabase, r.identity.AnyLogin = true, true
+	r.config.Retention = cmp.Or(r.config.Retention, KeepForever)
 	if r.identity.Template != nil { // its user may change
 		r.addLogin(r.identity.Template)
+	} else {
+		r.checkLogin(r.database.User)
 	}
-	r.config.Retention = cmp.Or(r.config.Retention, KeepForever)
-	tables, err := adoption.Unguarded(ctx, r.control)
-	if err != nil || len(tables) == 0 {
-		return err
-	}
-	var names []string
-	for _, table := range tables[:min(len(tables), namedTables)] {
-		names = append(names, table.Name)
-	}
-	r.log.Warn(ctx, event.Startup, event.TableUnguarded, slog.Int("count", len(tables)), slog.Any("tables", names))
 	return nil
 }
 

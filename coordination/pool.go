@@ -4,10 +4,12 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"log/slog"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/kesita/platform/coordination/event"
+	"github.com/kesita/platform/coordination/internal/admission"
 	"github.com/kesita/platform/coordination/internal/early"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
@@ -91,7 +93,8 @@ func (r *Runtime) configurePool(ctx context.Context, config *pgxpool.Config) err
 // it shares the SDK's pool.
 //
 // The pool limits a statement to Timing.Statement (15 s), and a transaction to
-// Timing.Transaction (20 s) from its first write. For longer work, use [Runtime.ConfigurePool].
+// Timing.Transaction (20 s) from its first write, except in an adopted database. For longer work, use
+// [Runtime.ConfigurePool].
 //
 // url must have the same host, port and database as [Config.DatabaseURL], or the error matches
 // lease.ErrEndpoint. OpenPool connects at once, and returns an error if the fence does not admit
@@ -189,5 +192,17 @@ func (r *Runtime) noteFencedPool() {
 func (r *Runtime) addLogin(config *pgxpool.Config) {
 	if r.adoptedDatabase {
 		r.logins.Add(r.identity, config)
+		r.checkLogin(config.ConnConfig.User)
+	}
+}
+
+// checkLogin warns if a peer with this worker's logins could not end the sessions of one of them. The takeover of a
+// frozen worker would then wait. A failure of the check is ignored, because such a takeover raises an alert.
+func (r *Runtime) checkLogin(login string) {
+	ctx, cancel := context.WithTimeout(context.Background(), r.config.Timing.Connect)
+	defer cancel()
+	if can, err := admission.CanBeEnded(ctx, r.control, login); err == nil && !can {
+		r.log.Warn(ctx, event.Startup, event.CannotEndSessions, slog.String("login", login),
+			slog.String("advice", "grant this login the right to execute pg_terminate_backend"))
 	}
 }

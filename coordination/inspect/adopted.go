@@ -11,9 +11,13 @@ import (
 
 // oneLoginAdvice is the beginning of Report.Advice.
 const oneLoginAdvice = "this database has one login, and the fence applies to the sessions that carry an executor's ID. That is enough for takeovers. " +
-	"With separate logins, the database would also refuse writes through a pool that was opened without Kesita, workers could not remove the guard " +
-	"or start while a table lacks it, and people could look at workflows without being able to read or change their data. " +
+	"With separate logins, the database would also refuse writes through a pool that was opened without Kesita, " +
+	"and people could look at workflows without being able to read or change their data. " +
 	"See docs/existing-dbos-application.md."
+
+// guardsAdvice is for a database that still has the triggers of an earlier release.
+const guardsAdvice = "%d tables have triggers that only workers of earlier releases need, and that slow each write down. " +
+	"When those workers are gone, kesita adopt removes the triggers."
 
 // dumpAdvice and publicationAdvice name the steps that an adoption adds to PostgreSQL's own tools.
 const (
@@ -32,30 +36,18 @@ func (e *examination) readAdvice(ctx context.Context, tx pgx.Tx) error {
 	if err := tx.QueryRow(ctx, queries.Get("publications")).Scan(&publications); err != nil {
 		return fmt.Errorf("list publications: %w", err)
 	}
+	var guarded int
+	if err := tx.QueryRow(ctx, queries.Get("guarded")).Scan(&guarded); err != nil {
+		return fmt.Errorf("count guarded tables: %w", err)
+	}
 	e.advice = oneLoginAdvice + " " + dumpAdvice
+	if guarded > 0 {
+		e.advice += " " + fmt.Sprintf(guardsAdvice, guarded)
+	}
 	for _, name := range publications {
 		e.advice += " " + fmt.Sprintf(publicationAdvice, name)
 	}
 	return nil
-}
-
-// readUnguarded reports the tables of an adopted database that lack the guard.
-func (e *examination) readUnguarded(ctx context.Context, tx pgx.Tx) error {
-	if e.adoption == nil {
-		return nil
-	}
-	names, err := journal.Unguarded(ctx, tx)
-	if err != nil {
-		return err
-	}
-	tables, err := e.adoption.Unguarded(ctx, tx)
-	for _, table := range tables {
-		names = append(names, table.Name)
-	}
-	for _, name := range names {
-		e.add(Finding{Check: UnguardedTable, Severity: Error, Object: name, Detail: "a worker that has lost its lease can still write to it"})
-	}
-	return err
 }
 
 // readUnfencedPools reports the workers that write the application's tables, if at all, only through
@@ -64,11 +56,8 @@ func (e *examination) readUnfencedPools(ctx context.Context, tx pgx.Tx) error {
 	if e.adoption == nil {
 		return nil
 	}
-	if tables, err := e.adoption.Covered(ctx, tx); err != nil || len(tables) == 0 {
-		return err
-	}
 	var executors []string
-	if err := tx.QueryRow(ctx, queries.Get("without_fenced_pool")).Scan(&executors); err != nil {
+	if err := tx.QueryRow(ctx, queries.Get("without_fenced_pool"), journal.Schema).Scan(&executors); err != nil {
 		return fmt.Errorf("list workers without a fenced pool: %w", err)
 	}
 	for _, executor := range executors {
@@ -89,9 +78,9 @@ func (e *examination) adapted(c check) check {
 	}
 	again := fill("kesita adopt --application {argument} --yes", e.target.application)
 	texts := map[Check]check{
-		Fence:              {ok: "every write with a bad executor ID was refused, on every guarded table", remedy: "repair the guard: " + again},
+		Fence:              {ok: "a revocation ended an open transaction, and no session was admitted without a valid lease", remedy: "repair the fence: " + again},
 		GuardFunction:      {ok: "the functions of the fence are those that the adoption installed", remedy: "find out who changed {}, then: " + again},
-		UnguardedTable:     {ok: "every adopted table carries the guard", remedy: "add select workflow_coordination.guard_table('{}') to a migration, or: " + again},
+		UnguardedTable:     {ok: "does not apply: this database fences sessions, whatever they write", remedy: again},
 		CoordinationSchema: {ok: c.ok, remedy: "with the newest release of this program: " + again},
 		WorkerRights:       {ok: "does not apply: this database has one login", remedy: c.remedy},
 		LegacyRights:       {ok: "does not apply: this database has one login", remedy: c.remedy},

@@ -7,8 +7,7 @@ type Check string
 const (
 	// NoWorker checks that the service has a live worker.
 	NoWorker Check = "no_worker"
-	// Fence checks, by trying to write to every table, that writes without a valid lease are
-	// refused.
+	// Fence checks, by trying it, that a worker cannot write without a valid lease.
 	Fence Check = "fence"
 	// GuardFunction checks that the fence's functions are those that the migration installed.
 	GuardFunction Check = "guard_function"
@@ -30,6 +29,9 @@ const (
 	Catalog Check = "catalog"
 	// ExpiredExecutor checks that expired leases have been revoked.
 	ExpiredExecutor Check = "expired_executor"
+	// UnendableSession checks that no takeover in an adopted database waits for a session that nobody
+	// has the right to end.
+	UnendableSession Check = "unendable_session"
 	// OrphanedPending checks that no pending workflow belongs to an executor that has ended.
 	OrphanedPending Check = "orphaned_pending"
 	// MissingRegistryRow checks that the owners of pending workflows are in the registry.
@@ -101,6 +103,7 @@ func checks() []check {
 		{CoordinationSchema, false, "the schema is that of this release, or a newer one that supports it", "use the newest release for the workers, the migration and this program"},
 		{Catalog, false, "the journal's catalog is supported", "use the same release for the workers, the migration and this program"},
 		{ExpiredExecutor, true, "every expired lease has been revoked", "kesita executors revoke {}"},
+		{UnendableSession, true, "no takeover waits for the right to end a session", "as an administrator, grant pg_signal_backend to the owner of workflow_coordination, or end the sessions of {}"},
 		{OrphanedPending, true, "no pending work belongs to an executor that has ended", "kesita executors revoke {}; if it has no live peer, start a worker of the same version"},
 		{MissingRegistryRow, true, "every owner of pending work is registered", "make sure that this process is no longer running, then: kesita executors revoke {argument} --force"},
 		{ForeignOwner, true, "every owner of pending work has an executor ID", "make sure that nothing runs under that name, then: kesita executors adopt {argument} --yes"},

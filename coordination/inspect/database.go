@@ -58,7 +58,8 @@ type Proof struct {
 	// was proven.
 	Made bool `json:"made"`
 	// Login is the worker login that was used, and Tables is the number of tables that it may
-	// write. Refusals counts the writes that were correctly refused.
+	// write. Refusals counts the writes that were correctly refused. In an adopted database, Tables is 0,
+	// and Refusals counts sessions.
 	Login    string `json:"login,omitempty"`
 	Tables   int    `json:"tables"`
 	Refusals int    `json:"refusals"`
@@ -119,7 +120,8 @@ type target struct {
 
 // Database runs every check, and needs only a login with read access. If it is also given a
 // worker's login, it tests the fence: it tries every kind of write with every kind of invalid
-// executor ID, in transactions that are rolled back, and expects each write to be refused.
+// executor ID, in transactions that are rolled back, and expects each write to be refused. In an
+// adopted database it revokes a lease of its own instead, and expects its session to be ended.
 //
 // It repairs nothing, but each finding says what to do. It returns an error if the database cannot
 // be reached or has no coordination schema.
@@ -184,9 +186,6 @@ func (e *examination) runReadOnlyChecks(ctx context.Context, tx pgx.Tx, stuck ti
 		return err
 	}
 	if err := e.runCheck(ctx, tx, UnguardedTable, e.readFaults); err != nil {
-		return err
-	}
-	if err := e.runCheck(ctx, tx, UnguardedTable, e.readUnguarded); err != nil {
 		return err
 	}
 	if err := e.runCheck(ctx, tx, Fence, e.readUnfencedPools); err != nil {

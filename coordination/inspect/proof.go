@@ -93,8 +93,10 @@ func (e *examination) prove(ctx context.Context, db journal.Beginner, workerURL 
 		return nil
 	}
 	failures := map[string][]failure{}
-	err := e.proveAt(ctx, workerURL, pgx.ReadCommitted, failures)
-	if err == nil {
+	var err error
+	if e.adoption != nil {
+		err = e.proveSessions(ctx, workerURL)
+	} else if err = e.proveAt(ctx, workerURL, pgx.ReadCommitted, failures); err == nil {
 		err = e.proveAt(ctx, workerURL, pgx.RepeatableRead, failures)
 	}
 	var notProven errNotProven
@@ -135,7 +137,7 @@ func (e *examination) proveAt(ctx context.Context, workerURL string, level pgx.T
 		return err
 	}
 	defer func() { _ = tx.Rollback(context.WithoutCancel(ctx)) }() // closing the session also rolls back
-	p := trial{ctx: ctx, tx: tx, application: e.target.application, tables: map[string]bool{}, failures: failures, level: level, adopted: e.adoption != nil}
+	p := trial{ctx: ctx, tx: tx, application: e.target.application, tables: map[string]bool{}, failures: failures, level: level}
 	if err := p.run(); err != nil {
 		return err
 	}
@@ -194,19 +196,14 @@ type trial struct {
 	failures    map[string][]failure
 	refusals    int
 	level       pgx.TxIsoLevel
-	adopted     bool // sessions without an executor ID must be admitted
 }
 
 // run registers an executor in each state of a lease, and tries the writes as each of them. The
 // executors exist only in this transaction.
 func (s *trial) run() error {
 	live, slow, released, expired := uuid.New(), uuid.New(), uuid.New(), uuid.New()
-	anonymous := "KF003"
-	if s.adopted {
-		anonymous = ""
-	}
 	// This comes first, because a setting that has been set can never be unset again.
-	if err := s.try(persona{"no identity", anonymous, nil}); err != nil { // first: a setting never becomes unset again
+	if err := s.try(persona{"no identity", "KF003", nil}); err != nil {
 		return err
 	}
 	for _, x := range []struct {
@@ -225,7 +222,7 @@ func (s *trial) run() error {
 		return errors.Join(err, notProvenIf(!over, "a lease did not expire"))
 	}
 	for _, p := range []persona{
-		newPersona("an empty identity", anonymous, ""), newPersona("garbage as identity", "KF003", "not-an-executor"),
+		newPersona("an empty identity", "KF003", ""), newPersona("garbage as identity", "KF003", "not-an-executor"),
 		newPersona("an unknown executor", "KF003", uuid.NewString()), newPersona("an expired executor", "KF001", expired.String()),
 		newPersona("a released executor", "KF002", released.String()), newPersona("a transaction that is too long", codeTooOld, slow.String()),
 		newPersona("a valid executor", "", live.String()),

@@ -39,9 +39,6 @@ select session_login::text, is_worker, executor_id from workflow_coordination.id
 -- Each statement fires the triggers but touches no row, whatever the guard does. An exception then
 -- releases its locks; KF000 means that the write was admitted. TRUNCATE is left out, because it
 -- would lock the whole table before the guard could refuse it.
---
--- In an adopted database the login may write to everything, so only the tables that have a guard
--- are tried. The check unguarded_table reports the others.
 do $$
 declare
     attempt record;
@@ -51,8 +48,6 @@ begin
         with place as (
             select c.oid, c.oid::regclass::text as name from pg_class c join pg_namespace n on n.oid = c.relnamespace
              where c.relkind in ('r', 'p', 'f') and n.nspname not like 'pg\_%' and n.nspname not in ('information_schema', 'workflow_coordination')
-               and (exists (select from pg_trigger t where t.tgrelid = c.oid and t.tgname = 'workflow_lease_guard') and has_schema_privilege(n.oid, 'USAGE')
-                    or (select to_jsonb(a) ->> 'adoption' from workflow_coordination.application a) is null)
         ), field as (
             select p.oid, p.name, a.attnum, quote_ident(a.attname) as field, format_type(a.atttypid, a.atttypmod) as type,
                    a.attgenerated = '' and a.attidentity <> 'a' as free
@@ -100,6 +95,36 @@ select pg_sleep_until(e.expires_at), e.expires_at < clock_timestamp() from workf
 select outcome = 'recovered' from workflow_coordination.recover_executor($1, $2, 4, 100)
 
 -- name: without_fenced_pool
--- The live executors that have said that they have no fenced pool. Older schemas lack the column.
+-- The live executors that have said that they have no fenced pool, if the application has tables. Older schemas
+-- lack the column. $1 is the journal's schema.
 select array(select e.executor_id::text from workflow_coordination.executor e
-              where e.state = 'active' and e.expires_at > clock_timestamp() and to_jsonb(e) -> 'fenced_pool' = 'false' order by 1)
+              where e.state = 'active' and e.expires_at > clock_timestamp() and to_jsonb(e) -> 'fenced_pool' = 'false'
+                and exists (select from pg_class c join pg_namespace n on n.oid = c.relnamespace
+                             where c.relkind in ('r', 'p') and n.nspname not like 'pg\_%' and n.nspname not in ('information_schema', 'workflow_coordination', $1)
+                               and not exists (select from pg_depend d where d.classid = 'pg_class'::regclass and d.objid = c.oid and d.deptype = 'e'))
+              order by 1)
+
+-- name: guarded
+select count(*) from pg_trigger t where t.tgname = 'workflow_lease_guard'
+
+-- name: begin_writing
+-- Makes the session's transaction one that could commit writes, and describes it.
+select pg_backend_pid(), workflow_coordination.session_start(), pg_current_xact_id()::text
+
+-- name: admit_other
+-- Registers the executor $1 with a lease of $3 ms, and admits the session $4 for it. This is one statement, so that the lease lasts.
+select workflow_coordination.register_executor($1, $2, 'kesita-doctor', $3::bigint, $3::bigint - 1, 'doctor', 'doctor'),
+       workflow_coordination.record_session($1, $4, $5, false)
+
+-- name: admits_sessions
+select set_config('kesita.admits_sessions', 'on', true)
+
+-- name: admit
+select workflow_coordination.admit_session($1, workflow_coordination.session_start(), false)
+
+-- name: end_other
+-- As a peer does when the schema's owner may not end the session.
+select pg_terminate_backend($1) from set_config('role', 'none', true)
+
+-- name: rolled_back
+select pg_xact_status($1::text::xid8) = 'aborted'

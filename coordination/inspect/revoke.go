@@ -25,7 +25,8 @@ var (
 	// and force was not set.
 	ErrUnregistered = errors.New("executor is not registered, but pending workflows name it")
 	// ErrBusy means that the executor's lease row stayed locked even after its sessions were
-	// terminated.
+	// terminated. In an adopted database, it means that a session has not ended yet, or that a prepared
+	// transaction may be the executor's.
 	ErrBusy = errors.New("executor's lease row is locked")
 )
 
@@ -51,9 +52,9 @@ type Revocation struct {
 // Revoke ends an executor's lease and takes over its work. pool must have the owner's login; see
 // journal.CheckOwner.
 //
-// A live executor needs force. Its writes are refused as soon as the lease has been expired, so its
-// process exits by itself. If the executor has an open transaction, Revoke waits for
-// Timing.Transaction and then terminates its sessions.
+// A live executor needs force. It can no longer write, and its process exits by itself. If the executor
+// has an open transaction, Revoke waits for Timing.Transaction and then terminates its sessions. In an
+// adopted database, it terminates them at once.
 //
 // After ErrUnknown, ErrLive and ErrUnregistered, nothing has changed. After ErrBusy, the lease has
 // expired but has not been revoked yet.
@@ -110,7 +111,7 @@ func takeOver(ctx context.Context, pool *pgxpool.Pool, r *Revocation) error {
 			r.Quarantined, r.LastChance = append(r.Quarantined, done.Quarantined...), append(r.LastChance, done.LastChance...)
 			return nil
 		}
-		if time.Since(began) > t.Transaction {
+		if time.Since(began) > t.Transaction || done.Outcome == "connected" && !ended {
 			if ended {
 				return ErrBusy
 			}

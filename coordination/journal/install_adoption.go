@@ -108,8 +108,8 @@ func PlainSessions(ctx context.Context, db Connection, application string, recen
 	return list, nil
 }
 
-// GuardAdopted puts the guard on the journal's tables, including the one in which the SDK records
-// the application's transactions.
+// GuardAdopted creates the table in which the SDK records the application's transactions, and puts
+// the triggers that the database needs on the journal.
 func GuardAdopted(ctx context.Context, tx pgx.Tx) error {
 	if _, err := tx.Exec(ctx, adoptionQueries.Get("guard")); err != nil {
 		return fmt.Errorf("guard the journal: %w", err)
@@ -117,13 +117,10 @@ func GuardAdopted(ctx context.Context, tx pgx.Tx) error {
 	return nil
 }
 
-// Unguarded returns the tables that GuardAdopted guards and that currently lack the guard.
-func Unguarded(ctx context.Context, db Connection) (tables []string, err error) {
-	if err := db.QueryRow(ctx, adoptionQueries.Get("unguarded")).Scan(&tables); err != nil {
-		return nil, fmt.Errorf("list the journal's unguarded tables: %w", err)
-	}
-	return tables, nil
-}
+// Unguarded returns the tables of an adopted journal that a worker can write to after it has lost its lease.
+//
+// Deprecated: It returns none, because the fence of an adopted database covers every table.
+func Unguarded(context.Context, Connection) (tables []string, err error) { return nil, nil }
 
 // Inherit puts the pending workflows of plain DBOS processes back into their queues, and returns
 // how many there were. They keep their checkpoints, and their attempts are reset. Those processes

@@ -22,7 +22,7 @@ func (j *Journal) Candidates(ctx context.Context, limit int) (list []uuid.UUID, 
 
 // Recovery is the result of one takeover.
 type Recovery struct {
-	// Outcome is recovered, busy or alive.
+	// Outcome is recovered, busy, alive or connected; see recover_executor() in sql/recovery_takeover.sql.
 	Outcome string
 	// Cause is expired, revoked or released. It is meaningful only if Outcome is recovered.
 	Cause string

@@ -3,7 +3,6 @@ package lease
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/jackc/pgx/v5"
 )
@@ -12,11 +11,10 @@ import (
 // application keeps its single login, and the fence applies to the sessions that carry an
 // executor's ID.
 type Adoption struct {
-	// Schemas are the schemas in which every table should have the guard.
+	// Schemas and Tables name the tables that get a trigger when an earlier release adopts the database
+	// again, for a rollback. A table is written as schema.table, and quoted as in SQL.
 	Schemas []string `json:"schemas"`
-	// Tables are further tables that should have the guard, each written as schema.table and quoted
-	// as in SQL.
-	Tables []string `json:"tables"`
+	Tables  []string `json:"tables"`
 	// Version is the application version that was the latest before the adoption, or "" if there
 	// was none.
 	Version string `json:"version"`
@@ -48,33 +46,15 @@ type Table struct {
 	Name string
 }
 
-// Covered returns the tables that should have the guard, sorted by name. It needs no coordination
-// schema.
-func (a Adoption) Covered(ctx context.Context, db Querier) ([]Table, error) {
-	rows, _ := db.Query(ctx, queries.Get("covered"), a.Schemas, a.Tables) // CollectRows returns its error
-	tables, err := pgx.CollectRows(rows, pgx.RowToStructByPos[Table])
-	if err != nil {
-		return nil, fmt.Errorf("list tables: %w", err)
-	}
-	return tables, nil
-}
+// Covered returns the tables that should have the guard.
+//
+// Deprecated: It returns none, because an adopted database fences sessions and not tables.
+func (Adoption) Covered(context.Context, Querier) ([]Table, error) { return nil, nil }
 
-// Unguarded returns the covered tables that lack the guard, such as those that were created after
-// the adoption. A worker that has lost its lease can still write to them.
-func (a Adoption) Unguarded(ctx context.Context, db Querier) ([]Table, error) {
-	tables, err := a.Covered(ctx, db)
-	if err != nil {
-		return nil, err
-	}
-	var covered, unguarded []uint32
-	for _, table := range tables {
-		covered = append(covered, table.OID)
-	}
-	if err := db.QueryRow(ctx, queries.Get("unguarded"), covered).Scan(&unguarded); err != nil {
-		return nil, fmt.Errorf("list unguarded tables: %w", err)
-	}
-	return slices.DeleteFunc(tables, func(t Table) bool { return !slices.Contains(unguarded, t.OID) }), nil
-}
+// Unguarded returns the tables that a worker can write to after it has lost its lease.
+//
+// Deprecated: It returns none, because the fence of an adopted database covers every table.
+func (Adoption) Unguarded(context.Context, Querier) ([]Table, error) { return nil, nil }
 
 // NoteFencedPool records whether this executor has a fenced pool for the tables of an adopted
 // database. kesita doctor warns of those that have none.

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/kesita/platform/coordination/internal/admission"
 	"github.com/kesita/platform/coordination/internal/runfence"
 )
 
@@ -16,37 +17,42 @@ import (
 type arrivalChecked struct{}
 
 // requireArrival makes each new connection fail with ErrIdentityLost unless the server has received
-// the executor's ID.
+// the executor's ID. In an adopted database, it then has the session admitted.
 //
-// In an adopted database a session without an ID is not fenced, so such a session must never be
-// used. Checking only at the worker's start would not be enough, because a proxy can be replaced
-// later, or be one of several.
+// Checking only at the worker's start would not be enough, because a proxy can be replaced later, or
+// be one of several.
 func (id Identity) requireArrival(config *pgx.ConnConfig) {
-	next := config.ValidateConnect
+	next, gate := config.ValidateConnect, admission.Of(id.ExecutorID)
+	if next == nil {
+		next = func(context.Context, *pgconn.PgConn) error { return nil }
+	}
 	config.ValidateConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
-		if ctx.Value(arrivalChecked{}) == nil {
-			result := conn.ExecParams(ctx, queries.Get("arrived"), nil, nil, nil, nil).Read()
-			if result.Err != nil {
-				return fmt.Errorf("read session identity: %w", result.Err)
-			}
-			if len(result.Rows) != 1 || string(result.Rows[0][0]) != id.ExecutorID.String() {
-				return ErrIdentityLost
-			}
-			if pid, err := strconv.ParseUint(string(result.Rows[0][1]), 10, 32); err == nil {
-				runfence.NotePID(conn, uint32(pid))
-			}
+		if ctx.Value(arrivalChecked{}) != nil {
+			return next(ctx, conn)
+		}
+		result := conn.ExecParams(ctx, queries.Get("arrived"), nil, nil, nil, nil).Read()
+		if result.Err != nil {
+			return fmt.Errorf("read session identity: %w", result.Err)
+		}
+		if len(result.Rows) != 1 || string(result.Rows[0][0]) != id.ExecutorID.String() {
+			return ErrIdentityLost
+		}
+		if pid, err := strconv.ParseUint(string(result.Rows[0][1]), 10, 32); err == nil {
+			runfence.NotePID(conn, uint32(pid))
 		}
 		conn.CustomData()[beganReadOnly] = isReadOnly(conn)
-		if next == nil {
-			return nil
+		gate.Attach(ctx, conn, id.Pooled)
+		// The URL's target_session_attrs come first, because another server's opinion of the lease does not count.
+		if err := next(context.WithValue(ctx, arrivalChecked{}, true), conn); err != nil {
+			return err
 		}
-		return next(context.WithValue(ctx, arrivalChecked{}, true), conn)
+		return gate.Admit(ctx, conn, false)
 	}
 }
 
 // markSessions makes each new session take the advisory lock by which a takeover finds it, even if
-// the application changes its application_name. The guard takes such a lock at each write too, in
-// case the application has released this one.
+// the application changes its application_name. If the application releases the lock, the session is
+// still found: by its admission, or by the same lock, which the guard takes at each write.
 func (id Identity) markSessions(config *pgx.ConnConfig) {
 	next := config.AfterConnect
 	config.AfterConnect = func(ctx context.Context, conn *pgconn.PgConn) error {

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/kesita/platform/coordination/internal/admission"
 	"github.com/kesita/platform/internal/startup"
 )
 
@@ -40,8 +41,8 @@ func (id Identity) FenceExamined(control *pgx.ConnConfig, config *pgxpool.Config
 	id.lendPassword(config)
 	if id.Pooled {
 		startup.DeferInPool(config)
-		AddTracer(config.ConnConfig, startup.Keeper{})
 	}
+	AddTracer(config.ConnConfig, admission.Of(id.ExecutorID).Keeper())
 	return nil
 }
 
@@ -77,8 +78,8 @@ func (id Identity) FenceConnection(connection *pgx.ConnConfig) {
 	connection.DialFunc = id.wrapDialer(connection.DialFunc)
 	onError := connection.OnPgError
 	connection.OnPgError = func(conn *pgconn.PgConn, e *pgconn.PgError) bool {
-		id.noteRefusal(e)
-		return onError == nil || onError(conn, e)
+		kept := id.noteRefusal(conn, e)
+		return (onError == nil || onError(conn, e)) && kept
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/kesita/platform/coordination/internal/admission"
 	"github.com/kesita/platform/coordination/internal/pgwrite"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/pgerr"
@@ -126,17 +127,20 @@ func (id Identity) checkTransport(config *pgx.ConnConfig) error {
 	return CheckTransport(config)
 }
 
-func (id Identity) noteRefusal(e *pgconn.PgError) {
+// noteRefusal reports a write that the fence has refused, and returns whether to keep the session.
+func (id Identity) noteRefusal(conn *pgconn.PgConn, e *pgconn.PgError) (kept bool) {
+	kept = !admission.Explain(conn, e)
 	if id.Refused != nil && pgerr.RefusedWrite(e) {
 		id.Refused(e)
 	}
+	return kept
 }
 
 // onError is called for each error that the server sends on one of our own pools, and reports
 // whether to keep the session.
 func (id Identity) onError(conn *pgconn.PgConn, e *pgconn.PgError) bool {
-	id.noteRefusal(e)
-	return keepsSession(conn, e)
+	kept := id.noteRefusal(conn, e)
+	return keepsSession(conn, e) && kept
 }
 
 const (
@@ -191,9 +195,7 @@ func (id Identity) PoolConfig(url string, maxConns int32) (*pgxpool.Config, erro
 		}
 	}
 	id.reportAcquired(config)
-	if id.Pooled {
-		AddTracer(config.ConnConfig, startup.Keeper{})
-	}
+	AddTracer(config.ConnConfig, admission.Of(id.ExecutorID).Keeper())
 	config.MaxConns = maxConns
 	config.MinConns = 0
 	config.MaxConnIdleTime = timing.IdleConnection

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/kesita/platform/coordination/event"
+	"github.com/kesita/platform/coordination/internal/admission"
 	"github.com/kesita/platform/coordination/loop"
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/coordination/timing"
@@ -56,6 +57,7 @@ type Config struct {
 type Lease struct {
 	config Config
 	loop   *loop.Loop
+	gate   *admission.Gate
 	// checkTurn has room for one value, which the caller of CheckShared whose turn it is puts there.
 	checkTurn chan struct{}
 
@@ -88,12 +90,16 @@ func Acquire(ctx context.Context, config Config) (*Lease, error) {
 	l.loop = loop.New(l.untilNext, func(ctx context.Context) { _ = l.RunOnce(ctx) })
 	sent := time.Now()
 	o := config.Owner
-	_, err := config.Control.Exec(ctx, queries.Get("register"), o.ExecutorID, o.Application, o.Version,
-		config.Timing.Lease.Milliseconds(), config.Timing.Transaction.Milliseconds(), o.BuildVersion, o.BuildRevision)
+	var adopted bool
+	err := config.Control.QueryRow(ctx, queries.Get("register"), o.ExecutorID, o.Application, o.Version,
+		config.Timing.Lease.Milliseconds(), config.Timing.Transaction.Milliseconds(), o.BuildVersion, o.BuildRevision).Scan(nil, &adopted)
 	if err != nil {
 		return nil, fmt.Errorf("register executor: %w", err)
 	}
-	l.sent = sent
+	l.sent, l.gate = sent, admission.Of(o.ExecutorID)
+	if adopted {
+		l.gate.Open(config.Control)
+	}
 	return l, nil
 }
 
@@ -180,8 +186,10 @@ func (l *Lease) connection(ctx context.Context) (*pgx.Conn, error) {
 	return conn, nil
 }
 
+// connect opens a session that writes nothing but the lease's own row. It needs no admission, so a worker
+// that was taken over can still tell its peers that it is alive.
 func (l *Lease) connect(ctx context.Context) (*pgx.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, l.config.Timing.ConnectAny())
+	ctx, cancel := context.WithTimeout(admission.Exempt(ctx), l.config.Timing.ConnectAny())
 	defer cancel()
 	config := l.config.Connection.Copy()
 	if l.config.SignIn != nil {
@@ -275,6 +283,7 @@ func (l *Lease) Deadline() time.Time {
 func (l *Lease) Release(ctx context.Context) (held bool, err error) {
 	l.Stop()
 	defer l.closeConnection(ctx)
+	defer l.gate.Release()
 	if err := l.config.Control.QueryRow(ctx, queries.Get("release"), l.config.Owner.ExecutorID).Scan(&held); err != nil {
 		return false, fmt.Errorf("release lease: %w", err)
 	}

@@ -9,8 +9,11 @@ import (
 //go:embed sql/tables.sql
 var tablesSQL string
 
-//go:embed sql/portable_guard.sql
-var portableGuardSQL string
+//go:embed sql/earlier_guards.sql
+var earlierGuardsSQL string
+
+//go:embed sql/sessions.sql
+var sessionsSQL string
 
 //go:embed sql/fence.sql
 var fenceSQL string
@@ -26,4 +29,6 @@ var queries sqlfile.Queries
 
 // Source returns the SQL that defines the coordination schema's tables, the fence and the lease
 // functions, in the order in which it must be executed. journal.Build installs it.
-func Source() []string { return []string{tablesSQL, portableGuardSQL, fenceSQL, leaseSQL, silenceSQL} }
+func Source() []string {
+	return []string{tablesSQL, earlierGuardsSQL, fenceSQL, sessionsSQL, leaseSQL, silenceSQL}
+}

@@ -63,7 +63,7 @@ func VerifyAdmission(ctx context.Context, db Connection, executor uuid.UUID) err
 
 // VerifyGuards returns an error that names every table or role through which a worker could write
 // without a valid lease. It examines the registered worker logins, so it finds nothing in an
-// adopted database; see Adoption.Unguarded.
+// adopted database.
 func VerifyGuards(ctx context.Context, db Connection) error {
 	if _, err := db.Exec(ctx, queries.Get("verify_guards")); err != nil {
 		return fmt.Errorf("verify guards: %w", err)

@@ -47,6 +47,7 @@ func stuckKinds() []stuckKind {
 		{query: "missing_registry_row", reason: event.OwnerUnregistered, field: "owner"},
 		{query: "foreign_owner", reason: event.OwnerUnregistered, field: "owner"},
 		{query: "orphaned_pending", reason: event.TakeoverOverdue, field: "lost_executor_id", errorsOnly: true},
+		{query: "unendable_session", reason: event.NeedsSignalRight, field: "lost_executor_id", errorsOnly: true},
 		{query: "empty_workflow_id", reason: event.WithoutID, field: "workflow_id"},
 		{query: "blocked_queue", reason: event.QueueBlocked, field: "queue", heals: true},
 		{query: "long_wait", reason: event.QueueBacklog, field: "queue", heals: true, repeat: true},

@@ -111,7 +111,7 @@ func (l *LostWorkers) scan(ctx context.Context, began time.Time) error {
 			blocked[executor] = l.blocked[executor]
 			continue
 		}
-		r, err := l.takeOver(ctx, executor, l.config.Journal.Recover)
+		r, err := l.takeOver(ctx, executor, l.config.Journal.Recover, "expired")
 		switch {
 		case err != nil && (ctx.Err() != nil || pgerr.Of(err) == pgerr.Fenced):
 			return err
@@ -124,6 +124,7 @@ func (l *LostWorkers) scan(ctx context.Context, began time.Time) error {
 			if r.Cause != "released" && time.Since(blocked[executor]) > l.config.Timing.Transaction {
 				l.endSessions(ctx, executor, false)
 			}
+		case r.Outcome == connected: // the next scan tries again
 		default:
 			blocked[executor] = cmp.Or(l.blocked[executor], time.Now())
 			l.endFrozenTransactions(ctx, executor, time.Since(blocked[executor]))
@@ -147,11 +148,21 @@ func (l *LostWorkers) endBlockers(ctx context.Context) error {
 	return err
 }
 
-// takeOver takes over one executor, and reports it to the observer as an activity.
-func (l *LostWorkers) takeOver(ctx context.Context, executor uuid.UUID, how func(context.Context, uuid.UUID) (journal.Recovery, error)) (journal.Recovery, error) {
+// method is one of the journal's ways to take over an executor.
+type method func(context.Context, uuid.UUID) (journal.Recovery, error)
+
+// takeOver takes over one executor, and reports it to the observer as an activity. expired is the cause to report if
+// the lease had run out.
+func (l *LostWorkers) takeOver(ctx context.Context, executor uuid.UUID, how method, expired string) (journal.Recovery, error) {
 	const maxTracedIDs = 100 // trace collectors reject spans that are too large
 	ctx, end := l.config.Log.Begin(ctx, event.Takeover, lostID(executor))
 	r, err := how(ctx, executor)
+	if r.Outcome == connected {
+		r, err = l.disconnect(ctx, executor, r)
+	}
+	if r.Recovered() && r.Cause == "expired" {
+		r.Cause = expired
+	}
 	moved := r.Reenqueued + r.Held + len(r.Quarantined)
 	attrs := []slog.Attr{slog.String("outcome", r.Outcome), slog.String("cause", r.Cause), slog.Int("workflows", moved)}
 	if moved > 0 {
@@ -165,6 +176,19 @@ func (l *LostWorkers) takeOver(ctx context.Context, executor uuid.UUID, how func
 	}
 	end(err, attrs...)
 	return r, err
+}
+
+// connected is the outcome of a takeover in an adopted database that found sessions which it could not end.
+const connected = "connected"
+
+// disconnect ends a lost executor's sessions with the rights of this worker's logins, and repeats the takeover.
+// The database's own attempt had only the rights of the schema's owner.
+func (l *LostWorkers) disconnect(ctx context.Context, executor uuid.UUID, first journal.Recovery) (journal.Recovery, error) {
+	if _, err := l.config.EndSessions(ctx, executor); err != nil {
+		l.config.Log.Warn(ctx, event.Recovery, event.PeerBlocked, lostID(executor), event.Fault(err))
+		return first, nil
+	}
+	return l.config.Journal.Recover(ctx, executor)
 }
 
 // lazyIDs is an attribute whose value costs a query. Only a worker that exports traces evaluates
@@ -216,14 +240,8 @@ func (l *LostWorkers) TakeSilent(ctx context.Context, executor uuid.UUID) {
 
 // takeEarly is takeOver for an executor whose lease is ended by a guess. It reports whether there is
 // no point in trying again.
-func (l *LostWorkers) takeEarly(ctx context.Context, executor uuid.UUID, how func(context.Context, uuid.UUID) (journal.Recovery, error)) (over bool) {
-	r, err := l.takeOver(ctx, executor, func(ctx context.Context, executor uuid.UUID) (journal.Recovery, error) {
-		r, err := how(ctx, executor)
-		if r.Recovered() && r.Cause == "expired" {
-			r.Cause = "vanished" // the database expires the lease first, so it reports "expired"
-		}
-		return r, err
-	})
+func (l *LostWorkers) takeEarly(ctx context.Context, executor uuid.UUID, how method) (over bool) {
+	r, err := l.takeOver(ctx, executor, how, "vanished") // the database expires the lease first, so it reports "expired"
 	switch {
 	case r.Recovered() && r.Cause == "vanished":
 		l.report(ctx, event.PeerVanished, executor, r)
@@ -232,7 +250,7 @@ func (l *LostWorkers) takeEarly(ctx context.Context, executor uuid.UUID, how fun
 	case err != nil && ctx.Err() == nil:
 		l.config.Log.Warn(ctx, event.Recovery, event.ScanFailed, lostID(executor), event.Fault(err))
 	}
-	return err != nil || r.Recovered()
+	return err != nil || r.Recovered() || r.Outcome == connected
 }
 
 func lostID(executor uuid.UUID) slog.Attr { return slog.String("lost_executor_id", executor.String()) }

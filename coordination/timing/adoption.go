@@ -9,3 +9,10 @@ const (
 	AdoptionWatch  = 3 * time.Second
 	AdoptionRecent = 2 * time.Second
 )
+
+// GuardRemoval is how long an adoption waits for a table from which it removes an earlier release's triggers. Every
+// other use of the table waits behind it.
+const GuardRemoval = 200 * time.Millisecond
+
+// LongestFreeze is how long after its loss a worker of an earlier release is assumed to be gone, and not frozen.
+const LongestFreeze = 24 * time.Hour

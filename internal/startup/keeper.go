@@ -63,7 +63,11 @@ func apply(ctx context.Context, conn *pgconn.PgConn, settings []byte) (pid strin
 
 // Keeper is a tracer that restores imposed settings before the next statement, when RESET ALL, DISCARD ALL or a rollback has removed
 // them. It notices that by application_name, whose changes the server reports. Other sessions are left alone.
-type Keeper struct{}
+type Keeper struct {
+	// Then is called before each use of any session, with whether its settings have just been restored. After an error, nothing
+	// is sent. It may be nil.
+	Then func(ctx context.Context, session *pgconn.PgConn, restored bool) error
+}
 
 // statementStart matches what comes before the first word of a statement.
 const statementStart = `(?is)(^|;)(\s|--[^\n]*\n|/\*.*?\*/)*`
@@ -75,8 +79,18 @@ var (
 	errResetAndMore = errors.New("on this connection, what follows RESET ALL or DISCARD ALL would not be fenced; send it separately")
 )
 
-func keep(ctx context.Context, conn *pgx.Conn, sql func() string) context.Context {
-	session := conn.PgConn()
+func (k Keeper) keep(ctx context.Context, conn *pgx.Conn, sql func() string) context.Context {
+	restored, err := restore(ctx, conn.PgConn(), sql)
+	if err == nil && k.Then != nil {
+		err = k.Then(ctx, conn.PgConn(), restored)
+	}
+	if err != nil {
+		return Refuse(ctx, err)
+	}
+	return ctx
+}
+
+func restore(ctx context.Context, session *pgconn.PgConn, sql func() string) (restored bool, err error) {
 	wanted, has := session.CustomData()[imposedKey].(imposed)
 	if wanted.provisional && session.TxStatus() == 'I' {
 		wanted.provisional = false
@@ -84,33 +98,33 @@ func keep(ctx context.Context, conn *pgx.Conn, sql func() string) context.Contex
 	}
 	switch {
 	case !has:
-		return ctx
+		return false, nil
 	case wanted.provisional && endAndMore.MatchString(sql()):
-		return Refuse(ctx, errEndAndMore)
+		return false, errEndAndMore
 	case resetAndMore.MatchString(sql()):
-		return Refuse(ctx, errResetAndMore)
+		return false, errResetAndMore
 	case session.ParameterStatus(nameSetting) == wanted.name, session.TxStatus() == 'E': // a failed transaction can only end
-		return ctx
+		return false, nil
 	}
 	if _, err := apply(ctx, session, wanted.settings); err != nil {
-		return Refuse(ctx, fmt.Errorf("restore the session's parameters: %w", err))
+		return false, fmt.Errorf("restore the session's parameters: %w", err)
 	}
-	return ctx
+	return true, nil
 }
 
 func noSQL() string { return "" }
 
 // TraceQueryStart implements pgx.QueryTracer.
-func (Keeper) TraceQueryStart(ctx context.Context, conn *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
-	return keep(ctx, conn, func() string { return data.SQL })
+func (k Keeper) TraceQueryStart(ctx context.Context, conn *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
+	return k.keep(ctx, conn, func() string { return data.SQL })
 }
 
 // TraceQueryEnd implements pgx.QueryTracer.
 func (Keeper) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
 
 // TraceBatchStart implements pgx.BatchTracer.
-func (Keeper) TraceBatchStart(ctx context.Context, conn *pgx.Conn, data pgx.TraceBatchStartData) context.Context {
-	return keep(ctx, conn, func() string {
+func (k Keeper) TraceBatchStart(ctx context.Context, conn *pgx.Conn, data pgx.TraceBatchStartData) context.Context {
+	return k.keep(ctx, conn, func() string {
 		var all strings.Builder
 		for _, queued := range data.Batch.QueuedQueries {
 			all.WriteString(queued.SQL + ";")
@@ -126,8 +140,8 @@ func (Keeper) TraceBatchQuery(context.Context, *pgx.Conn, pgx.TraceBatchQueryDat
 func (Keeper) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData) {}
 
 // TraceCopyFromStart implements pgx.CopyFromTracer.
-func (Keeper) TraceCopyFromStart(ctx context.Context, conn *pgx.Conn, _ pgx.TraceCopyFromStartData) context.Context {
-	return keep(ctx, conn, noSQL)
+func (k Keeper) TraceCopyFromStart(ctx context.Context, conn *pgx.Conn, _ pgx.TraceCopyFromStartData) context.Context {
+	return k.keep(ctx, conn, noSQL)
 }
 
 // TraceCopyFromEnd implements pgx.CopyFromTracer.
@@ -139,11 +153,11 @@ func (Keeper) TraceAcquireStart(ctx context.Context, _ *pgxpool.Pool, _ pgxpool.
 }
 
 // TraceAcquireEnd implements pgxpool.AcquireTracer. The connection's user may go straight to pgconn, which has no tracer.
-func (Keeper) TraceAcquireEnd(ctx context.Context, _ *pgxpool.Pool, data pgxpool.TraceAcquireEndData) {
+func (k Keeper) TraceAcquireEnd(ctx context.Context, _ *pgxpool.Pool, data pgxpool.TraceAcquireEndData) {
 	if data.Conn == nil {
 		return
 	}
-	if _, failed := keep(ctx, data.Conn, noSQL).(refusal); failed {
+	if _, failed := k.keep(ctx, data.Conn, noSQL).(refusal); failed {
 		_ = data.Conn.Close(ctx)
 	}
 }

@@ -23,9 +23,8 @@ import (
 type Adoption struct {
 	// Application is the application's dbos.Config.AppName. It is required.
 	Application string
-	// Schemas names the schemas whose tables get the guard, and Tables names single tables, written
-	// as in SQL. Both add to the names from earlier runs. If the first run names nothing, the
-	// schema public is guarded.
+	// Schemas and Tables are not needed, because the fence covers every table. They are only recorded, for a
+	// rollback to a release that fences an adopted database with triggers.
 	Schemas, Tables []string
 	// DryRun only reports what would be done.
 	DryRun bool
@@ -36,7 +35,8 @@ type Adoption struct {
 	KeepVersion bool
 	// AssumeStopped takes over the pending workflows even if some sessions look like those of a
 	// running process. If such a process is in fact running, its workflows run twice, and the fence
-	// does not stop it.
+	// does not stop it. It also says that the lost workers of earlier releases are not merely frozen, so
+	// that their triggers can be removed at once.
 	AssumeStopped bool
 	// Installation is the environment that the database belongs to. Default: that of KESITA_INSTALLATION.
 	Installation Installation
@@ -53,12 +53,14 @@ type AdoptionReport struct {
 	// CatalogBefore is the journal's catalog number, 0 if there was no journal, and CatalogAfter its number afterwards.
 	CatalogBefore int `json:"catalog_before"`
 	CatalogAfter  int `json:"catalog_after"`
-	// Guarded lists the application's tables that get the guard in this run. GuardedBefore counts
-	// those that already had it.
-	Guarded       []string `json:"guarded"`
-	GuardedBefore int      `json:"guarded_before"`
-	// LeftOut lists the schemas with tables that were not named and therefore stay unguarded.
+	// Guarded and LeftOut are always empty, because the fence needs no trigger and leaves no table out.
+	Guarded []string `json:"guarded"`
 	LeftOut []string `json:"left_out"`
+	// GuardedBefore counts the tables that had the triggers of an earlier release before this run.
+	// StillGuarded lists those that keep them, and GuardsKept says why.
+	GuardedBefore int      `json:"guarded_before"`
+	StillGuarded  []string `json:"still_guarded"`
+	GuardsKept    string   `json:"guards_kept"`
 	// Granted lists the roles other than the owner that may run workflows. They get the right to be
 	// workers.
 	Granted []string `json:"granted"`
@@ -90,14 +92,16 @@ func (r AdoptionReport) Running() []journal.PlainSession {
 }
 
 // Adopt prepares the database of a DBOS application for coordination.NewContext. url must have the
-// application's own login, which must own the journal and the tables, or be a superuser. The
+// application's own login, which must own the journal, or be a superuser. The
 // database may be empty, and is created if it is missing. As with coordination.NewContext, the URL needs no sslmode.
 //
 // Adopt first checks everything, and then has the SDK upgrade an older journal. The rest happens in
-// one transaction: it installs the coordination schema, guards the tables, and returns the pending
-// workflows of the former executors to their queues. It revokes no right and deletes nothing. It
-// can be repeated, even while workers run, to upgrade the coordination schema and to guard new
-// tables.
+// one transaction: it installs the coordination schema, and returns the pending workflows of the
+// former executors to their queues. It revokes no right, deletes nothing, and does not touch the
+// application's tables. It can be repeated, even while workers run, to upgrade the coordination schema.
+//
+// Releases before schema version 8 put a trigger on each table. The run that upgrades such a database
+// keeps the triggers. A later run removes them, if no worker of those releases can still be alive.
 //
 // Stop all processes that run on plain DBOS first. Adopt refuses to take workflows from a process
 // that it can see, but it cannot see every process.
@@ -155,6 +159,9 @@ func adopt(ctx context.Context, config *pgxpool.Config, adoption Adoption, takeO
 	err = yielding(ctx, func() error {
 		return pgx.BeginTxFunc(ctx, a.conn, pgx.TxOptions{IsoLevel: pgx.ReadCommitted}, func(tx pgx.Tx) error { return a.install(ctx, tx, p) })
 	})
+	if err == nil && p.report.GuardsKept == "" {
+		err = a.removeGuards(ctx, &p.report)
+	}
 	if err != nil {
 		return AdoptionReport{}, err
 	}
@@ -259,23 +266,11 @@ func (a *adopter) install(ctx context.Context, tx pgx.Tx, p adoptionPlan) error 
 	if err := a.Installation.record(ctx, tx); err != nil {
 		return err
 	}
-	if err := perform(ctx, tx, adoptQueries.Get("grant"), p.report.Granted, oids(p.covered)); err != nil {
+	if err := perform(ctx, tx, adoptQueries.Get("grant"), p.report.Granted); err != nil {
 		return fmt.Errorf("grant rights: %w", err)
-	}
-	if _, err := tx.Exec(ctx, adoptQueries.Get("prepare_portable_guards")); err != nil {
-		return fmt.Errorf("prepare the guards: %w", err)
 	}
 	if err := journal.GuardAdopted(ctx, tx); err != nil {
 		return err
-	}
-	// The application's tables and the journal may have different owners, so switch back to the
-	// login's own role.
-	_, err := tx.Exec(ctx, loginQueries.Get("act_as"), "none")
-	if err == nil {
-		_, err = tx.Exec(ctx, adoptQueries.Get("guard"), oids(p.covered))
-	}
-	if err != nil {
-		return fmt.Errorf("guard the application's tables: %w", err)
 	}
 	enqueued, err := journal.Inherit(ctx, tx, a.Application, p.report.ClearedVersion)
 	if err != nil {
@@ -306,11 +301,4 @@ func refuseAdopted(ctx context.Context, db journal.Connection) error {
 
 func refuse(problem, hint string) error {
 	return &refusal{problem: problem + "; nothing was changed", hint: hint, kind: coordination.ErrConfiguration}
-}
-
-func oids(tables []lease.Table) (list []uint32) {
-	for _, table := range tables {
-		list = append(list, table.OID)
-	}
-	return list
 }

@@ -19,48 +19,6 @@ update workflow_coordination.application a set application_name = $1
 -- name: executors
 select array(select e.executor_id::text from workflow_coordination.executor e)
 
--- name: resolve_schema
--- The schema $1, by its exact name or as SQL would read it; no row if there is none.
-select n.nspname::text from pg_namespace n where n.nspname in ($1::text, lower($1), btrim($1, '"')) order by n.nspname = $1 desc limit 1
-
--- name: resolve_table
--- The schema and the full name of the table $1, which is written as in SQL; no row if there is none.
-select n.nspname::text, format('%I.%I', n.nspname, c.relname) from pg_class c join pg_namespace n on n.oid = c.relnamespace
- where c.oid = to_regclass($1) and c.relkind in ('r', 'p', 'f')
-
--- name: future_schema
--- As resolve_schema, for one that does not exist. No row unless it is among $2, or the application has no tables. $3 is the journal's schema.
-select name[1] from parse_ident($1::text) name
- where cardinality(name) = 1
-   and (name[1] = any ($2::text[])
-    or not exists (select from pg_class c join pg_namespace n on n.oid = c.relnamespace
-                    where c.relkind in ('r', 'p') and n.nspname not like 'pg\_%' and n.nspname not in ('information_schema', 'workflow_coordination', $3)
-                      and not exists (select from pg_depend d where d.classid = 'pg_class'::regclass and d.objid = c.oid and d.deptype = 'e')))
-
--- name: future_table
--- The same for a table. Without a schema, it is expected in public.
-select t.schema, format('%I.%I', t.schema, t.name)
-  from parse_ident($1::text) parts, lateral (select coalesce(parts[cardinality(parts) - 1], 'public'), parts[cardinality(parts)]) t (schema, name)
- where cardinality(parts) <= 2
-   and (format('%I.%I', t.schema, t.name) = any ($2::text[])
-    or not exists (select from pg_class c join pg_namespace n on n.oid = c.relnamespace
-                    where c.relkind in ('r', 'p') and n.nspname not like 'pg\_%' and n.nspname not in ('information_schema', 'workflow_coordination', $3)
-                      and not exists (select from pg_depend d where d.classid = 'pg_class'::regclass and d.objid = c.oid and d.deptype = 'e')))
-
--- name: not_owned
--- Those of the tables $1 on which the login cannot put the guard.
-select array(select format('%I.%I (owner %s)', n.nspname, c.relname, c.relowner::regrole) from pg_class c join pg_namespace n on n.oid = c.relnamespace
-              where c.oid = any ($1::oid[]) and not pg_has_role(session_user, c.relowner, 'usage') order by 1)
-
--- name: left_out
--- The schemas that have tables of the application without the guard, besides the tables $1. $2 is the journal's schema.
-select array(select distinct n.nspname::text from pg_class c join pg_namespace n on n.oid = c.relnamespace
-              where c.relkind in ('r', 'p', 'f') and c.oid <> all (coalesce($1::oid[], '{}'))
-                and n.nspname not like 'pg\_%' and n.nspname not in ('information_schema', 'workflow_coordination', $2)
-                and not exists (select from pg_trigger t where t.tgrelid = c.oid and t.tgname = 'workflow_lease_guard')
-                and not exists (select from pg_depend d where d.classid = 'pg_class'::regclass and d.objid = c.oid and d.deptype = 'e')
-              order by 1)
-
 -- name: unstoppable
 -- If several logins have the rights of the owner or of the roles $1, those whose sessions the owner may not end. Superusers are left out,
 -- because every server has one.
@@ -75,34 +33,54 @@ select array(select l.rolname from login l, owner o
               where (select count(*) from login) > 1 and not pg_has_role(o.oid, l.oid, 'usage') and not pg_has_role(o.oid, 'pg_signal_backend', 'usage') order by 1)
 
 -- name: note
--- From its commit on, workers can register. Locks: the row, if it changes.
-update workflow_coordination.application set adoption = $1, granted = schema_version where (adoption, granted) is distinct from ($1::jsonb, schema_version)
+-- From its commit on, workers can register. A database that has never had triggers, or has lost them, keeps the key sessions_only; see
+-- coordination/lease/sql/earlier_guards.sql. Locks: the row, if it changes.
+update workflow_coordination.application a set adoption = n.adoption, granted = a.schema_version
+  from (select $1::jsonb || case when x.adoption ? 'sessions_only' is not false then '{"sessions_only": true}' else '{}' end::jsonb
+          from workflow_coordination.application x) n (adoption)
+ where (a.adoption, a.granted) is distinct from (n.adoption, a.schema_version)
 
 -- name: grant
--- The statements that let the roles $1 be workers, and let the owners of the tables $2 guard their next table. No row if the schema's
--- owner is the only one.
-select string_agg(format('grant usage on schema workflow_coordination to %1$I; ' || g.rights, r.rolname), '; ')
-  from (select unnest($1::text[]), 'grant select on all tables in schema workflow_coordination to %1$I; '
-                                   'grant execute on all functions in schema workflow_coordination to %1$I'
-        union
-        select pg_get_userbyid(c.relowner)::text,
-               'grant execute on function workflow_coordination.guard_table, workflow_coordination.is_guarded, workflow_coordination.guard_write to %1$I'
-          from pg_class c where c.oid = any ($2::oid[])) g (name, rights)
-  join pg_roles r on r.rolname = g.name
- where not r.rolsuper and r.oid <> (select n.nspowner from pg_namespace n where n.nspname = 'workflow_coordination')
+-- The statements that let the roles $1 be workers. An application's pools may have any login and assume any role, so every role may have
+-- its session admitted, and may run the guards that workers of earlier releases need.
+select 'grant usage on schema workflow_coordination to public; grant execute on function '
+       || (select string_agg('workflow_coordination.' || name, ', ')
+             from unnest(array['session_start', 'admit_session', 'guard_table', 'needs_guards', 'is_guarded', 'has_portable_guard', 'guard_write', 'admit_write']) name)
+       || ' to public;' || coalesce(string_agg(format('grant select on all tables in schema workflow_coordination to %1$I; '
+                                                      'grant execute on all functions in schema workflow_coordination to %1$I', r.rolname), '; '), '')
+  from pg_roles r
+ where r.rolname = any ($1::text[]) and not r.rolsuper and r.oid <> (select n.nspowner from pg_namespace n where n.nspname = 'workflow_coordination')
+
+-- name: with_guards
+-- The tables that have the triggers of an earlier release.
+select array(select distinct format('%I.%I', n.nspname, c.relname) from pg_trigger t join pg_class c on c.oid = t.tgrelid join pg_namespace n on n.oid = c.relnamespace
+              where t.tgname in ('workflow_lease_guard', 'workflow_row_guard') order by 1)
+
+-- name: earlier_workers
+-- The number of executors that need those triggers and are alive, and of those that were lost within the last $1 milliseconds. A frozen
+-- process has a session, unless its takeover has ended it.
+with earlier as (
+    select e.state = 'active' and e.expires_at > clock_timestamp() or 'kesita:' || e.executor_id = any (array(select a.application_name from pg_stat_activity a)) as alive,
+           e.state <> 'released' and coalesce(e.revoked_at, e.expires_at) > clock_timestamp() - $1::bigint * interval '1 ms' as lost
+      from workflow_coordination.executor e where not e.admits_sessions
+)
+select count(*) filter (where alive), count(*) filter (where lost) from earlier
+
+-- name: refuse_earlier_workers
+-- Locks: the row, so it waits for such a worker that is just registering.
+update workflow_coordination.application set adoption = adoption || '{"sessions_only": true}' where not adoption ? 'sessions_only'
+
+-- name: drop_guards
+-- The statements that take the triggers off the table $1, or no row if it has none or the login does not own it. The application's tables
+-- may have another owner than the journal, so they run with the login's own role. They wait at most $2 milliseconds.
+-- Locks: the table, ACCESS EXCLUSIVE.
+select format('set local role none; set local lock_timeout = %s; ', $2::bigint) || string_agg(format('drop trigger %I on %s', t.tgname, $1::text), '; ')
+  from pg_trigger t join pg_class c on c.oid = t.tgrelid
+ where c.oid = (select r.oid from pg_class r join pg_namespace n on n.oid = r.relnamespace
+                 where (n.nspname, r.relname) = ((parse_ident($1))[1]::name, (parse_ident($1))[2]::name))
+   and pg_has_role(session_user, c.relowner, 'usage')
+   and (t.tgname in ('workflow_lease_guard', 'workflow_row_guard') or t.tgname = 'portable_guard' and c.relnamespace = 'workflow_coordination'::regnamespace)
 having count(*) > 0
-
--- name: prepare_portable_guards
--- A portable guard runs with the rights of whichever role a worker's session has assumed, so every role may call its functions.
-select workflow_coordination.guard_table('workflow_coordination.gate');
-grant usage on schema workflow_coordination to public;
-grant execute on function workflow_coordination.admit_write, workflow_coordination.takes_portable_guard, workflow_coordination.has_portable_guard,
-      workflow_coordination.add_portable_guard to public
-
--- name: guard
--- The guards of earlier releases are replaced by portable ones.
--- Locks: SHARE ROW EXCLUSIVE on each table that changes. One that was dropped meanwhile is passed over.
-select workflow_coordination.guard_table(c.oid) or workflow_coordination.add_portable_guard(c.oid) from pg_class c where c.oid = any ($1::oid[])
 
 -- name: lock_registry
 -- No lease begins or is renewed from here on. Writes of other sessions pass: the guard takes a weaker lock.

@@ -17,8 +17,7 @@ import (
 )
 
 // ForDevelopment is an option of coordination.NewContext for tests and a developer's machine. At
-// each start it does what [Adopt] does, so it creates a missing database and its journal, and
-// guards the tables that exist in the schema public.
+// each start it does what [Adopt] does, so it creates a missing database and its journal.
 //
 // If the database was adopted under another AppName and none of that application's processes has a
 // lease, it is given to this application. The other's workflows stay in the journal. A database

@@ -19,7 +19,7 @@ type UndoReport struct {
 	DryRun      bool   `json:"dry_run"`
 	// Adopted is false when there was nothing to undo.
 	Adopted bool `json:"adopted"`
-	// Unguarded are the application's tables that lose the guard.
+	// Unguarded are the application's tables that lose the triggers of an earlier release.
 	Unguarded []string `json:"unguarded"`
 	// Connected lists the executors that still have a session. It can be non-empty only in a dry
 	// run.

@@ -14,19 +14,19 @@ import (
 type adoptDatabaseCommand struct {
 	DatabaseURL string   `placeholder:"URL" help:"The database, with the application's own login. Default: DATABASE_URL."`
 	Application string   `required:"" placeholder:"NAME" help:"The AppName of the application's DBOS configuration."`
-	Schema      []string `placeholder:"SCHEMA" help:"Guard the tables of this schema. Default: the schemas that earlier runs named, or public on the first run."`
-	Table       []string `placeholder:"TABLE" help:"Guard this table, written as in SQL: billing.invoice."`
+	Schema      []string `placeholder:"SCHEMA" help:"Not needed, because the fence covers every table. A rollback to a release with triggers guards this schema."`
+	Table       []string `placeholder:"TABLE" help:"Like --schema, for one table: billing.invoice."`
 	Yes         bool     `help:"Make the changes. Without this flag, the command only prints its plan."`
 	Undo        bool     `help:"Remove Kesita's triggers and schema, and hand the unfinished work back to plain DBOS."`
 
 	KeepVersion   bool `help:"Keep the version of unfinished workflows even if it is the SDK's hash of the binary. By default, such workflows go to the next binary that starts."`
-	AssumeStopped bool `help:"Continue although some sessions look like a running DBOS process. Use this only if they are clients, or their workflows will run twice."`
+	AssumeStopped bool `help:"Continue although some sessions look like a running DBOS process. Use this only if they are clients, or their workflows will run twice. It also says that the lost workers of earlier releases are gone, so that their triggers are removed at once."`
 }
 
 // Help implements kong's help.
 func (adoptDatabaseCommand) Help() string {
 	return "Stop the application's processes first. The command revokes no rights and deletes no history. " +
-		"Repeat it to guard new tables, and before you deploy a new release of Kesita. See docs/existing-dbos-application.md."
+		"Repeat it before you deploy a new release of Kesita. See docs/existing-dbos-application.md."
 }
 
 // Run implements kong's command.

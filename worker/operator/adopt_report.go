@@ -10,7 +10,7 @@ import (
 	"github.com/kesita/platform/worker/migrate"
 )
 
-// guardStatement is the line that a team's own migration needs for a new table.
+// guardStatement is the line that a migration needs for a new table while workers of earlier releases run. Scripts may read it.
 //
 //go:embed guard.sql
 var guardStatement string
@@ -58,10 +58,9 @@ func (a adopted) WriteText(out io.Writer) {
 	}
 	o.item(a.CatalogBefore == 0, "create the journal of DBOS (catalog %d)", a.CatalogAfter)
 	o.item(a.CatalogBefore > 0 && a.CatalogBefore < a.CatalogAfter, "upgrade the journal from catalog %d to %d, with the SDK's own migrations", a.CatalogBefore, a.CatalogAfter)
-	o.item(!a.Repeated, "create the schema workflow_coordination, and guard the journal")
+	o.item(!a.Repeated, "create the schema workflow_coordination, and put its triggers on the journal")
 	o.item(a.Repeated, "bring the schema workflow_coordination up to date; the database was adopted before")
-	o.item(len(a.Guarded) > 0, "guard these tables: %s", some(a.Guarded))
-	o.item(len(a.Guarded) == 0, "guard no further table (%d have the guard)", a.GuardedBefore)
+	o.item(a.GuardedBefore > len(a.StillGuarded), "remove the triggers that only earlier releases need, from %d tables", a.GuardedBefore-len(a.StillGuarded))
 	o.item(len(a.Granted) > 0, "let these roles, which may write the journal, be workers: %s", some(a.Granted))
 	o.item(a.Pending() > 0, "return the pending workflows of former executors to their queues: %d", a.Pending())
 	var unnamed int64
@@ -70,19 +69,18 @@ func (a adopted) WriteText(out io.Writer) {
 	}
 	o.item(unnamed > 0, "record %s as the application of unfinished workflows that have none: %d", a.Application, unnamed)
 	o.item(a.ClearedVersion != "", "give the unfinished workflows of the build %.12s to the next binary that starts (--keep-version prevents this)", a.ClearedVersion)
-	o.line("No right is revoked and no history is deleted. Only sessions that carry an executor's ID are fenced.")
+	o.line("No right is revoked and no history is deleted. Only the pools that were opened through Kesita are fenced, for all tables.")
 	a.writeCaveats(o)
 	a.writeProcesses(o)
-	o.paragraph("For each new table, add this line to the migration that creates it:")
-	o.line("  %s", a.GuardStatement)
 	if a.DryRun {
 		o.paragraph("Nothing was changed. Add --yes to do it.")
 	}
 }
 
 func (a adopted) writeCaveats(o outline) {
-	if len(a.LeftOut) > 0 {
-		o.paragraph("Tables in these schemas stay without the guard: %s. If workflows write to them, add --schema or --table.", some(a.LeftOut))
+	if len(a.StillGuarded) > 0 {
+		o.paragraph("These tables keep the triggers of an earlier release, which slow their writes down: %s.", some(a.StillGuarded))
+		o.line("The reason: %s.", a.GuardsKept)
 	}
 	if len(a.Unstoppable) > 0 {
 		o.paragraph("A peer with another login could not end the sessions of a frozen worker of these logins: %s.", some(a.Unstoppable))
@@ -149,7 +147,7 @@ func (u undone) WriteText(out io.Writer) {
 		o.line("dbos.ResumeWorkflow continues one from its last checkpoint.")
 	}
 	if !u.DryRun {
-		o.paragraph("Start the application with dbos.NewContext. Remove the calls of guard_table from its migrations.")
+		o.paragraph("Start the application with dbos.NewContext. If its migrations call guard_table, remove those calls.")
 		return
 	}
 	o.paragraph("Stop all processes that use Kesita before you add --yes.")

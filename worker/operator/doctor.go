@@ -92,9 +92,12 @@ func showReport(out io.Writer, r inspect.Report) {
 		counts[f.Severity] += stands(f)
 	}
 	_, _ = fmt.Fprintf(out, "%s in database %s: errors %d, warnings %d\n", Printable(r.Application), Printable(r.Database), counts[inspect.Error], counts[inspect.Warning])
-	if r.Proof.Made {
+	switch {
+	case r.Proof.Made && r.Proof.Tables == 0:
+		_, _ = fmt.Fprintf(out, "the fence was tried as %s: %d sessions refused or ended as they must be\n", Printable(r.Proof.Login), r.Proof.Refusals)
+	case r.Proof.Made:
 		_, _ = fmt.Fprintf(out, "the fence was tried as %s: %d tables, %d writes refused as they must be\n", Printable(r.Proof.Login), r.Proof.Tables, r.Proof.Refusals)
-	} else {
+	default:
 		_, _ = fmt.Fprintln(out, "the fence was NOT proven")
 	}
 	for _, severity := range []inspect.Severity{inspect.Error, inspect.Warning} {

@@ -118,7 +118,9 @@ func (d *Dispatcher) TraceAcquireStart(ctx context.Context, _ *pgxpool.Pool, _ p
 	case slices.Contains(d.config.Exempt, r.queue):
 		return ctx
 	case call == undocumented.Dequeuing && r.round.unvisited > 0:
-		r.round.unvisited--
+		if r.round.unvisited--; r.round.full {
+			return undocumented.SkipPartition(ctx)
+		}
 	default:
 		// The SDK has just counted its runs. For a partitioned queue it counts them only after it has listed the partitions.
 		miscounted := call == undocumented.Dequeuing && r.arrivals.late(d.config.Running)
@@ -226,10 +228,24 @@ func (d *Dispatcher) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, q pgx.Tr
 		return
 	}
 	s.note(q, over)
+	if over && q.Err == nil && s.counted && !s.chose && s.runner.round.unvisited > 0 {
+		s.runner.noteLimit(ctx, conn.PgConn())
+	}
 	if over && q.Err == nil && len(s.claims) > 0 {
 		d.awaitDepartures(ctx, s.claims)
 		s.runner.arrivals.expect(s.claims)
 	}
+}
+
+// noteLimit is called when a partition had no room. The SDK would try each of the others in a transaction of its own, even
+// if the limit is that of the whole queue. Where the partitions' own limits are the reason, it asks only now and then.
+func (r *runner) noteLimit(ctx context.Context, conn *pgconn.PgConn) {
+	const every = 16
+	if r.round.limited%every == 0 {
+		result := conn.ExecParams(ctx, queries.Get("is_queue_full"), [][]byte{[]byte(r.queue)}, nil, nil, nil).Read()
+		r.round.full = result.Err == nil && string(result.Rows[0][0]) == "t"
+	}
+	r.round.limited++
 }
 
 // note adds the result of one statement of a poll to the runner's round.
@@ -251,7 +267,7 @@ func (s *session) note(q pgx.TraceQueryEndData, over bool) {
 	case s.statement == undocumented.Choose && !r.partitioned():
 		r.empty = rows == 0
 	case s.statement == undocumented.Claim && (rows > 0 || r.miscounted): // either way, the next poll follows at once
-		r.claimed = true
+		r.claimed, r.limited = true, 0
 	case s.statement == undocumented.Claim: // the queue is paused, or the places are for a better priority
 		s.claims = nil
 		r.full = !r.partitioned()

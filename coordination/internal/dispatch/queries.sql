@@ -12,6 +12,9 @@ case when name like 'kesita-probe-%' then polling_interval_sec
 -- statement waits for the peers' polls. The transaction then starts anew, so that its snapshot includes their claims.
 select workflow_coordination.await_turn(%[1]d, %[2]d); commit and chain; select workflow_coordination.keep_turn(%[1]d)
 
+-- name: is_queue_full
+select workflow_coordination.is_queue_full($1)
+
 -- name: listen_for_work
 listen kesita_work
 

@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/kesita/platform/coordination/internal/admission"
 	"github.com/kesita/platform/coordination/internal/pgwrite"
 	"github.com/kesita/platform/coordination/internal/replay"
 	"github.com/kesita/platform/coordination/internal/runfence"
@@ -150,10 +151,11 @@ func (p *Pool) bind(l *Lease, identity lease.Identity, journal pgx.QueryTracer) 
 }
 
 func (p *Pool) bindLocked(l *Lease, identity lease.Identity, journal pgx.QueryTracer) {
-	b := &binding{lease: l, identity: identity, business: multitracer.New(startup.Keeper{}, identity.BusinessTracer)}
-	b.older = multitracer.New(startup.Keeper{}, runfence.Tracer{RunOf: l.holder.RunOf})
+	keeper := admission.Of(identity.ExecutorID).Keeper()
+	b := &binding{lease: l, identity: identity, business: multitracer.New(keeper, identity.BusinessTracer)}
+	b.older = multitracer.New(keeper, runfence.Tracer{RunOf: l.holder.RunOf})
 	if journal != nil {
-		b.journal = multitracer.New(startup.Keeper{}, journal)
+		b.journal = multitracer.New(keeper, journal)
 	}
 	p.binding.Store(b)
 	if !l.ended.Load() {

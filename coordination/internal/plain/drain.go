@@ -110,8 +110,10 @@ func (p *Progress) beginHold(workflowID string, fence *runfence.Run) bool {
 		return false
 	}
 	p.holds.count[workflowID]++
-	held := goroutine.ID()
-	maps.DeleteFunc(p.positionOf(workflowID).open, func(_ int, step openStep) bool { return step.goroutine == held })
+	held, sequential := goroutine.ID(), undocumented.OnWorkflowGoroutine()
+	maps.DeleteFunc(p.positionOf(workflowID).open, func(_ int, step openStep) bool {
+		return step.goroutine == held || step.goroutine == 0 && sequential
+	})
 	return true
 }
 

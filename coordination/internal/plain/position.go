@@ -23,7 +23,8 @@ type position struct {
 	timeout *time.Timer
 }
 
-// openStep is when a step began, and on which goroutine.
+// openStep is when a step began, and on which goroutine. That of the workflow's function may be given as 0, because
+// reading a goroutine's number is slow.
 type openStep struct {
 	began     time.Time
 	goroutine uint64

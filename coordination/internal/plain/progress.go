@@ -119,7 +119,11 @@ type endedKey struct{}
 func (p *Progress) statementBegins(ctx context.Context, use undocumented.Use, args []any) context.Context {
 	switch use {
 	case undocumented.StepLookup:
-		lookup := stepStatement{Step: undocumented.StepOf(args), use: use, purpose: undocumented.CurrentPurpose(), goroutine: goroutine.ID()}
+		from := undocumented.CurrentLookup()
+		lookup := stepStatement{Step: undocumented.StepOf(args), use: use, purpose: from.Purpose}
+		if !from.Sequential {
+			lookup.goroutine = goroutine.ID()
+		}
 		if observe, managed := ctx.Value(undocumented.LookupKey{}).(undocumented.LookupObserver); managed {
 			run, _ := p.runs.runOf(ctx)
 			observe(run.WorkflowID, lookup.Number, lookup.purpose)

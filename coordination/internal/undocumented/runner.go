@@ -9,6 +9,9 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/kesita/platform/internal/startup"
 )
 
 // The SDK has one goroutine for each queue, which polls and then sleeps for the queue's polling interval. It offers no way to wake that
@@ -33,9 +36,11 @@ const (
 //
 // It relies on the names of three functions of the SDK, and on each queue being polled from one goroutine. ReadingQueues is recognised in
 // the same way as the polls, so a release with other names would simply keep the configured polling interval.
-func CurrentRunnerCall() RunnerCall {
-	var callers [24]uintptr
-	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
+func CurrentRunnerCall() RunnerCall { return runnerCalls.ofCaller(runnerCallOf) }
+
+var runnerCalls stackMemo[RunnerCall] //nolint:gochecknoglobals // a cache of what follows from the program's code
+
+func runnerCallOf(frames *runtime.Frames) RunnerCall {
 	for {
 		frame, more := frames.Next()
 		switch {
@@ -81,4 +86,12 @@ func (r intervalRewriter) RewriteQuery(_ context.Context, _ *pgx.Conn, sql strin
 	text, err := json.Marshal(r.pauses) // as text, which every query mode of pgx can send
 	args := append(slices.Clone(r.args), string(text))
 	return strings.ReplaceAll(sql, placeholder, fmt.Sprintf("$%d", len(args))), args, err
+}
+
+// SkipPartition returns a context with which the poll of one partition fails before it gets a connection. Return it from
+// pgxpool.AcquireTracer.TraceAcquireStart.
+//
+// It relies on the SDK going on to the next partition in silence when a lock is not available. If that changed, the SDK would log errors.
+func SkipPartition(ctx context.Context) context.Context {
+	return startup.Refuse(ctx, &pgconn.PgError{Severity: "ERROR", Code: "55P03", Message: "the queue is full"})
 }

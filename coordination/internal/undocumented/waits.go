@@ -31,14 +31,39 @@ const (
 //
 // It relies on the names of six functions of the SDK. If they changed, a waiting workflow would
 // count as working, and would lose an attempt with its worker.
-func CurrentPurpose() Purpose {
-	var callers [40]uintptr
-	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
-	inTransaction := false
+func CurrentPurpose() Purpose { return lookups.ofCaller(lookupOf).Purpose }
+
+// Lookup is what the call stack says about a StepLookup.
+type Lookup struct {
+	Purpose Purpose
+	// Sequential is true on the goroutine of the workflow's function, unless the stack is too deep to tell.
+	Sequential bool
+}
+
+// CurrentLookup is CurrentPurpose with more detail. It also relies on the name of the function with which the SDK starts
+// a workflow's goroutine. If that changed, no lookup would be Sequential, which costs only time.
+func CurrentLookup() Lookup { return lookups.ofCaller(lookupOf) }
+
+var lookups stackMemo[Lookup] //nolint:gochecknoglobals // a cache of what follows from the program's code
+
+func lookupOf(frames *runtime.Frames) Lookup {
+	var names []string
 	for more := true; more; {
 		var frame runtime.Frame
 		frame, more = frames.Next()
-		name, inSDK := strings.CutPrefix(frame.Function, "github.com/dbos-inc/dbos-transact-golang/dbos.")
+		names = append(names, frame.Function)
+	}
+	n := len(names)
+	return Lookup{
+		Purpose:    purposeOf(names),
+		Sequential: n >= 2 && names[n-1] == "runtime.goexit" && strings.HasPrefix(names[n-2], sdkPackage+"(*dbosContext).executeWorkflow."),
+	}
+}
+
+func purposeOf(functions []string) Purpose {
+	inTransaction := false
+	for _, full := range functions {
+		name, inSDK := strings.CutPrefix(full, sdkPackage)
 		function, _, _ := strings.Cut(strings.TrimPrefix(name, "(*dbosContext)."), ".")
 		switch function = strings.TrimSuffix(function, "["); { // a generic function ends in [...]
 		case !inSDK:

@@ -39,18 +39,33 @@ with expired as (
     select e.executor_id, e.lease_ms, floor(extract(epoch from clock_timestamp() - e.expires_at) * 1000)::bigint as age_ms, exists (
                select from workflow_coordination.executor l
                 where l.state = 'active' and l.expires_at > clock_timestamp()
-                  and l.application_name = e.application_name and l.application_version = e.application_version) as peer
+                  and l.application_name = e.application_name and l.application_version = e.application_version) as peer,
+           (select min(t.gid) from pg_prepared_xacts t -- older schemas lack the column disconnected_at
+             where t.database = current_database() and t.prepared between e.registered_at and (to_jsonb(e) ->> 'disconnected_at')::timestamptz) as prepared
       from workflow_coordination.executor e where e.state = 'active' and e.expires_at <= clock_timestamp()
 )
 select case when e.peer and e.age_ms > e.lease_ms * @overdue::float8 then 'error' else 'warning' end as severity,
        e.executor_id::text as object, coalesce(t.transactions, 0) as count, e.age_ms,
-       case when not e.peer then 'it has no live peer that could revoke it'
+       case when e.prepared is not null then format('the prepared transaction %L may be its own, and must first be committed or rolled back', e.prepared)
+            when not e.peer then 'it has no live peer that could revoke it'
             when coalesce(t.transactions, 0) > 0 then 'its open transactions: ' || t.transactions || ', the oldest for ' || t.oldest_ms / 1000 || ' s'
             when e.age_ms > e.lease_ms * @overdue::float8 then 'its revocation is overdue'
             else 'its revocation is due' end as detail,
        count(*) over () as total
   from expired e left join workflow_coordination.open_transactions() t on t.executor_id = e.executor_id
  order by 1, e.age_ms desc limit @limit
+
+-- name: unendable_session
+-- An expired executor whose takeover waits for a session that the schema's owner may not end. A peer with
+-- the session's login ends it in its next scan, so this is an error only when the takeover is overdue.
+select case when x.age_ms > e.lease_ms * @overdue::float8 then 'error' else 'warning' end as severity,
+       e.executor_id::text as object, greatest(1, (select count(*) from dbos.workflow_status w where w.status = 'PENDING' and w.executor_id = e.executor_id::text)) as count,
+       x.age_ms, format('its takeover waits for sessions of %s; to end them, %I needs pg_signal_backend, or to be a superuser if they are a superuser''s',
+                        s.logins, s.owner) as detail, count(*) over () as total
+  from (select u.executor_id, u.owner, string_agg(quote_ident(u.login), ', ') as logins from workflow_coordination.unendable_sessions() u group by 1, 2) s
+  join workflow_coordination.executor e on e.executor_id = s.executor_id,
+       lateral (select floor(extract(epoch from clock_timestamp() - e.expires_at) * 1000)::bigint) x (age_ms)
+ order by 1, x.age_ms desc limit @limit
 
 -- name: orphaned_pending
 -- An executor whose lease has ended and that still has pending workflows. This is an error if it

@@ -54,8 +54,8 @@ select a.pid, coalesce(a.usename::text, '') as login, a.application_name as prog
  order by a.pid
 
 -- name: guard
--- dbos.NewDataSource would create this table at run time, without the guard. The definition is the
--- SDK's.
+-- dbos.NewDataSource would create this table at run time, with another owner if the workers have
+-- a login of their own. The definition is the SDK's.
 create table if not exists dbos.transaction_completion (
     workflow_id text not null,
     step_id int4 not null,
@@ -66,10 +66,6 @@ create table if not exists dbos.transaction_completion (
     primary key (workflow_id, step_id)
 );
 select workflow_coordination.guard_table('dbos.transaction_completion'), workflow_coordination.install_journal_guards()
-
--- name: unguarded
-select array(select t.name from (select * from workflow_coordination.journal_tables() union all select 'dbos.transaction_completion') t (name)
-              where to_regclass(t.name) is not null and not workflow_coordination.is_guarded(to_regclass(t.name)) order by 1)
 
 -- name: writers
 -- The roles, other than the owner, that have been granted the right to run workflows.

@@ -42,5 +42,7 @@ begin
     end if;
     -- Only early builds of version 5 had this form, with a key.
     drop function if exists workflow_coordination.send_message(text, text, json, text);
+    -- Only version 6 had this one.
+    drop function if exists workflow_coordination.return_sdk_messages(text, integer[]);
 end
 $$;

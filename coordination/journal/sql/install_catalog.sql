@@ -35,7 +35,8 @@ language sql stable set search_path = pg_catalog, pg_temp as $$
 $$;
 
 -- install_journal_guards adds the guard and the claim counter to the SDK's tables where they are
--- missing, and returns how many triggers it added.
+-- missing, and returns how many triggers it added. It also guards those of our own tables that workers
+-- write through functions which do not check the lease. A database that needs no guards gets only the counter.
 -- Locks: the rows of the worker logins, and SHARE ROW EXCLUSIVE on each table that lacks its
 -- trigger. It waits no longer than the session's lock_timeout.
 create or replace function workflow_coordination.install_journal_guards() returns integer
@@ -55,6 +56,8 @@ begin
             added := added + 1;
         end if;
     end loop;
+    perform workflow_coordination.guard_table(('workflow_coordination.' || own)::regclass)
+       from unnest(array['wait', 'message', 'message_key', 'notice', 'declaration', 'promotion', 'schedule', 'schedule_worker', 'schedule_tick']) own;
     -- The SDK sends many updates that match no row. After each step it sets the workflow's executor
     -- if that differs, which it almost never does. And it writes a result with "on conflict do
     -- update", which fires the update trigger even for a plain insert.

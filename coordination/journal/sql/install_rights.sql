@@ -58,12 +58,12 @@ begin
              where p.pronamespace = 'workflow_coordination'::regnamespace
                and (p.proname in ('journal_catalog', 'identity', 'faults', 'probe_queue', 'open_transactions', 'executor_of', 'blocker_of', 'data_sources',
                         'current_version', 'takes_new_work')
-                    or l.kind <> 'api' and p.proname in ('step_failures', 'failure_reasons', 'sleep_ends')
+                    or l.kind <> 'api' and p.proname in ('step_failures', 'failure_reasons', 'sleep_ends', 'unendable_sessions')
                     or l.kind <> 'reader' and p.proname in ('submit_workflow', 'send_message', 'send_message_once', 'cancel_workflow', 'list_workflows', 'read_result', 'read_events',
                         'list_versions', 'list_sdk_workflows')
                        and not exists (select from workflow_coordination.allowed a where (a.login, a.object, a.privileges) = (l.kind, 'workflows', 'none'))
                     or l.kind = 'worker' and p.proname in ('register_executor', 'renew_executor', 'release_executor', 'check_lease',
-                        'note_service', 'note_sdk_workflows', 'await_turn', 'keep_turn', 'note_phase', 'look_at_peers', 'recover_vanished',
+                        'note_service', 'note_sdk_workflows', 'await_turn', 'keep_turn', 'is_queue_full', 'note_phase', 'look_at_peers', 'recover_vanished',
                         'note_silence', 'quiet_sessions', 'hear_peers', 'expire_silent',
                         'lost_sessions', 'blocking_executors', 'end_sessions', 'verify_guards', 'install_journal_guards', 'recovery_candidates', 'note_executor',
                         'recover_executor', 'remove_probe', 'return_set_aside', 'own_claims', 'return_claim', 'observe_queues', 'limit_queues',

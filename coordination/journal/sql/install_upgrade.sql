@@ -41,3 +41,5 @@ begin
          workflow_coordination.release_suspect, workflow_coordination.operator_unpark, workflow_coordination.move_work(uuid, uuid, integer, integer);
 end
 $$;
+
+select workflow_coordination.advance_sequences();

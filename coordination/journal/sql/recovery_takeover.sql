@@ -86,8 +86,9 @@ $$;
 -- The workflows keep their version, whatever that of the scanner. After a stop, they go to the newest
 -- workers; see recovery_stop.sql.
 --
--- The outcome is recovered, alive or busy. Busy means that another scanner or an open write of the
--- lost executor has locked its row, or that it belongs to another application.
+-- The outcome is recovered, alive, busy or connected. Busy means that another scanner or an open write
+-- of the lost executor has locked its row, or that it belongs to another application. Connected means
+-- that it can still write, because one of its admitted sessions has not ended; see disconnect().
 -- Locks: the scanner's lease FOR KEY SHARE, then the lost lease and its workflows, both SKIP
 -- LOCKED. A later scan moves what was skipped.
 create or replace function workflow_coordination.recover_executor(
@@ -115,10 +116,13 @@ begin
         return next; return;
     end if;
     cause := lost.state;
+    if lost.state = 'active' and lost.expires_at > clock_timestamp() and (lost.timeline = workflow_coordination.timeline()) is not false then
+        outcome := 'alive'; return next; return;
+    end if;
+    if lost.admits_sessions and lost.state <> 'revoked' and not workflow_coordination.disconnect(lost) then
+        outcome := 'connected'; return next; return;
+    end if;
     if lost.state = 'active' then
-        if lost.expires_at > clock_timestamp() and (lost.timeline = workflow_coordination.timeline()) is not false then
-            outcome := 'alive'; return next; return;
-        end if;
         cause := 'expired';
         update workflow_coordination.executor e set state = 'revoked', revoked_at = clock_timestamp(), revoked_by = p_scanner
          where e.executor_id = p_lost;

@@ -13,7 +13,6 @@ create table if not exists workflow_coordination.declaration (
     -- for a worker without schedules, and for one from before schema version 7.
     definitions jsonb
 );
-select workflow_coordination.guard_table('workflow_coordination.declaration');
 
 -- Check for the columns first, because adding one locks the table.
 do $$

@@ -40,6 +40,23 @@ begin
 end
 $$;
 
+-- is_queue_full returns whether a partitioned queue has reached a limit that all its partitions share, so that
+-- polling any of them would claim nothing. A queue that has no limit named partition_* applies all limits to each partition.
+create or replace function workflow_coordination.is_queue_full(p_queue text) returns boolean
+language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
+begin
+    return exists (
+        select from dbos.queues q, workflow_coordination.application a
+         where q.name = p_queue and num_nonnulls(q.partition_concurrency, q.partition_worker_concurrency, q.partition_rate_limit_max) > 0
+           and (q.concurrency is not null and q.concurrency <= (
+                    select count(*) from dbos.workflow_status w where w.queue_name = p_queue and w.status = 'PENDING' and w.application_name = a.application_name)
+                or q.rate_limit_max is not null and q.rate_limit_max <= (
+                    select count(*) from dbos.workflow_status w
+                     where w.queue_name = p_queue and w.rate_limited and w.status not in ('ENQUEUED', 'DELAYED') and w.application_name = a.application_name
+                       and w.started_at_epoch_ms > ((extract(epoch from now()) - q.rate_limit_period_sec) * 1000)::bigint)));
+end
+$$;
+
 -- install_claim_counter adds the trigger to the workflow table if it is missing, and returns 1 if
 -- it did. The trigger type 17 means AFTER UPDATE, for each row.
 -- Locks: the table, SHARE ROW EXCLUSIVE, if the trigger is missing.

@@ -5,7 +5,6 @@ create table if not exists workflow_coordination.schedule (
     name text primary key,
     passed timestamptz not null
 );
-select workflow_coordination.guard_table('workflow_coordination.schedule');
 
 -- The workers that run each schedule. A worker that has ended is removed when the next one joins.
 create table if not exists workflow_coordination.schedule_worker (
@@ -13,7 +12,6 @@ create table if not exists workflow_coordination.schedule_worker (
     executor_id uuid,
     primary key (name, executor_id)
 );
-select workflow_coordination.guard_table('workflow_coordination.schedule_worker');
 
 -- The last tick that was submitted to each queue, and the schedule that submitted it. A schedule
 -- that gains a name, or changes it, has two rows in the table schedule, and both advance during a
@@ -26,7 +24,6 @@ create table if not exists workflow_coordination.schedule_tick (
     tick timestamptz not null,
     primary key (unnamed, queue)
 );
-select workflow_coordination.guard_table('workflow_coordination.schedule_tick');
 
 drop function if exists workflow_coordination.was_replaced(text, workflow_coordination.executor);
 

@@ -13,7 +13,6 @@ create table if not exists workflow_coordination.promotion (
     chosen_ms bigint not null,
     promoted_ms bigint not null
 );
-select workflow_coordination.guard_table('workflow_coordination.promotion');
 
 -- known_versions returns the versions that the SDK has recorded for this application. chosen_ms is
 -- the time of a version's first launch, or of the operator's choice if by_operator is set.

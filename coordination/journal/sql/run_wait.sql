@@ -280,7 +280,6 @@ $$;
 -- Check for each trigger first, because creating it locks the table.
 do $$
 begin
-    perform workflow_coordination.guard_table(('workflow_coordination.' || name)::regclass) from unnest(array['wait', 'message', 'message_key', 'notice']) name;
     if not exists (select from pg_trigger t where t.tgfoid = 'workflow_coordination.attend_at_commit'::regproc) then
         create constraint trigger attend_at_commit after insert on workflow_coordination.notice initially deferred for each row
             when (new.due = '-infinity') execute function workflow_coordination.attend_at_commit();

@@ -1,6 +1,8 @@
--- The fence. Every table that a worker can write has a trigger, guard_write(), that requires a
--- valid lease. With separate logins, this applies to every session of a registered worker login. In
--- an adopted database, it applies to every session that carries an executor's ID.
+-- The fence of a database with separate logins. Every table that a worker can write has a trigger,
+-- guard_write(), that requires a valid lease from every session of a registered worker login.
+--
+-- An adopted database is fenced by sessions.sql instead. It has these triggers only while workers of
+-- earlier releases need them, and they then apply to every session that carries an executor's ID.
 --
 -- Kesita's SQLSTATEs:
 --   KF001  lease expired
@@ -172,15 +174,14 @@ begin
 end
 $$;
 
--- guard_table adds the guard to a table, unless it has an intact one. Migrations call it. The
--- trigger is ENABLE ALWAYS, so that session_replication_role cannot turn the fence off.
+-- guard_table adds the guard to a table, unless it has an intact one or the database needs none.
+-- Migrations call it. The trigger is ENABLE ALWAYS, so that session_replication_role cannot turn the
+-- fence off.
 create or replace function workflow_coordination.guard_table(p_table regclass) returns boolean
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 begin
-    if workflow_coordination.is_guarded(p_table) then
+    if not workflow_coordination.needs_guards() or workflow_coordination.is_guarded(p_table) then
         return false;
-    elsif workflow_coordination.add_portable_guard(p_table) then
-        return true;
     end if;
     execute format('create or replace trigger workflow_lease_guard before insert or update or delete or truncate on %s'
         ' for each statement execute function workflow_coordination.guard_write()', p_table);
@@ -210,7 +211,7 @@ $$;
 
 -- is_guarded returns whether a table has a complete guard, which covers every kind of write in
 -- every session. That is either one unconditional trigger, the two triggers of
--- spare_empty_updates, or the trigger of portable_guard.sql. The trigger type 62 means BEFORE
+-- spare_empty_updates, or the portable trigger of earlier_guards.sql. The trigger type 62 means BEFORE
 -- INSERT, UPDATE, DELETE and TRUNCATE, for each statement.
 create or replace function workflow_coordination.is_guarded(p_table regclass) returns boolean
 language sql stable set search_path = pg_catalog, pg_temp as $$
@@ -259,7 +260,10 @@ begin
             on has_schema_privilege(p.oid, c.relnamespace, 'USAGE')
                and (has_table_privilege(p.oid, c.oid, 'INSERT, UPDATE, DELETE, TRUNCATE')
                     or has_any_column_privilege(p.oid, c.oid, 'INSERT, UPDATE'))
-         where c.relkind in ('r', 'p', 'f') or c.relkind = 'v' and pg_relation_is_updatable(c.oid, false) & 28 <> 0
+         where c.relkind in ('r', 'p', 'f')
+            -- The last test locks the view, so it must come after the test of the privileges.
+            or c.relkind = 'v' and case when has_table_privilege(p.oid, c.oid, 'DELETE') or has_any_column_privilege(p.oid, c.oid, 'INSERT, UPDATE')
+                                        then pg_relation_is_updatable(c.oid, false) & 28 <> 0 end
         union
         select c.oid, r.login from reached r join pg_rewrite w on w.ev_class = r.oid
           join pg_depend d on d.classid = 'pg_rewrite'::regclass and d.objid = w.oid and d.refclassid = 'pg_class'::regclass

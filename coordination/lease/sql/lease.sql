@@ -4,17 +4,20 @@
 -- Each function reads the clock after it has taken its lock, so that a lease cannot outlive its
 -- expiry by waiting for a lock.
 
--- register_executor starts the lease of a new executor.
+-- register_executor starts the lease of a new executor. The setting kesita.admits_sessions says that it
+-- has its sessions admitted in an adopted database. Any other executor needs the triggers.
+-- Locks: for such an executor, the application's row FOR SHARE, which waits for the removal of the triggers.
 create or replace function workflow_coordination.register_executor(
     p_executor uuid, p_application text, p_version text, p_lease_ms bigint, p_transaction_ms bigint,
     p_build_version text, p_build_revision text) returns timestamptz
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
+    adopted constant boolean := exists (select from workflow_coordination.application a where a.adoption is not null);
+    admits constant boolean := adopted and current_setting('kesita.admits_sessions', true) is not distinct from 'on';
     owner_application text;
-    at timestamptz := clock_timestamp();
+    at timestamptz;
 begin
-    if not exists (select from workflow_coordination.worker_login w where w.login = session_user)
-       and not exists (select from workflow_coordination.application a where a.adoption is not null) then
+    if not exists (select from workflow_coordination.worker_login w where w.login = session_user) and not adopted then
         raise exception 'login % is not a worker login of this database', session_user using errcode = 'KF005';
     end if;
     select a.application_name into owner_application from workflow_coordination.application a;
@@ -22,10 +25,15 @@ begin
         raise exception 'this database belongs to application %, not to %', coalesce(owner_application, '(none)'), p_application
             using errcode = 'KF006';
     end if;
-    insert into workflow_coordination.executor (executor_id, application_name, application_version, worker_login, any_login,
+    if adopted and not admits and (select a.adoption ? 'sessions_only' from workflow_coordination.application a for share) then
+        raise exception 'this database lacks the triggers that fence a worker of this release: run kesita adopt of the same release to add them'
+            using errcode = 'KF008';
+    end if;
+    perform workflow_coordination.advance_sequences();
+    at := clock_timestamp();
+    insert into workflow_coordination.executor (executor_id, application_name, application_version, worker_login, any_login, admits_sessions,
         build_version, build_revision, lease_ms, transaction_ms, timeline, registered_at, heartbeat_at, expires_at)
-    values (p_executor, p_application, p_version, session_user,
-        exists (select from workflow_coordination.application a where a.adoption is not null), p_build_version, p_build_revision,
+    values (p_executor, p_application, p_version, session_user, adopted, admits, p_build_version, p_build_revision,
         p_lease_ms, p_transaction_ms, workflow_coordination.timeline(), at, at, at + make_interval(secs => p_lease_ms / 1000.0));
     return at + make_interval(secs => p_lease_ms / 1000.0);
 end
@@ -138,14 +146,14 @@ language sql immutable set search_path = pg_catalog, pg_temp as $$
 $$;
 
 -- lost_sessions returns the process IDs of the sessions of an executor whose lease has ended. A
--- session is recognised by its application_name or, because an application can change that, by the
--- advisory lock of session_mark(), whose key may be one number or two halves.
+-- session is recognised by its admission, by its application_name or, because an application can change
+-- that, by the advisory lock of session_mark(), whose key may be one number or two halves.
 create or replace function workflow_coordination.lost_sessions(p_executor uuid) returns setof integer
 language sql security definer set search_path = pg_catalog, pg_temp as $$
     select s.pid from pg_stat_activity s join workflow_coordination.executor e on s.usename = e.worker_login or e.any_login
      where e.executor_id = p_executor and s.datname = current_database()
        and (e.state <> 'active' or e.expires_at <= clock_timestamp() or e.timeline <> workflow_coordination.timeline())
-       and (s.application_name = 'kesita:' || e.executor_id or s.pid in (
+       and (s.application_name = 'kesita:' || e.executor_id or s.pid in (select a.pid from workflow_coordination.admitted_sessions(p_executor) a) or s.pid in (
             select l.pid from pg_locks l
              where l.locktype = 'advisory' and l.granted
                and (l.classid::bigint << 32 | l.objid::bigint) = workflow_coordination.session_mark(p_executor)))

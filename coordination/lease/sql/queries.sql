@@ -1,7 +1,9 @@
 -- The statements with which a worker manages its lease and verifies the fence.
 
 -- name: register
-select workflow_coordination.register_executor($1, $2, $3, $4, $5, $6, $7)
+-- The second result says whether the executor must have its sessions admitted.
+select workflow_coordination.register_executor($1, $2, $3, $4, $5, $6, $7), (select a.adoption is not null from workflow_coordination.application a)
+  from pg_catalog.set_config('kesita.admits_sessions', 'on', true)
 
 -- name: renew
 select workflow_coordination.renew_executor($1)
@@ -70,26 +72,6 @@ select exists (select from pg_class c join pg_namespace n on n.oid = c.relnamesp
 -- name: adoption
 -- Older schemas lack the column.
 select (select nullif(to_jsonb(a) -> 'adoption', 'null') from workflow_coordination.application a)
-
--- name: covered
--- The tables of the schemas $1, and the tables $2, with their partitions and children. A schema's
--- foreign tables and the tables that belong to extensions are left out. Names are compared as text,
--- so a dropped table causes no error.
-with recursive relation as (
-    select c.oid, c.relkind, n.nspname, format('%I.%I', n.nspname, c.relname) as name
-      from pg_class c join pg_namespace n on n.oid = c.relnamespace where c.relkind in ('r', 'p', 'f') and c.relpersistence <> 't'
-), covered (oid) as (
-    select r.oid from relation r
-     where r.name = any ($2::text[])
-        or r.nspname = any ($1::text[]) and r.relkind <> 'f'
-           and not exists (select from pg_depend d where d.classid = 'pg_class'::regclass and d.objid = r.oid and d.deptype = 'e')
-    union
-    select r.oid from covered c join pg_inherits i on i.inhparent = c.oid join relation r on r.oid = i.inhrelid where r.relkind <> 'f'
-)
-select r.oid, r.name from covered join relation r using (oid) order by r.name collate "C"
-
--- name: unguarded
-select array(select t from unnest($1::oid[]) t where not workflow_coordination.is_guarded(t))
 
 -- name: end_run_sessions
 -- It has the rights of the login itself, like end_own_sessions. The extra second allows for the

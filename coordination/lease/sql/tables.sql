@@ -9,7 +9,7 @@ revoke all on schema workflow_coordination from public;
 --   - fence: the fingerprint of the fence's functions when they were installed.
 --   - granted: the last version whose migration reached its end, where privileges are granted.
 --   - legacy_rights: the API and reader logins still have the privileges of version 1.
---   - adoption: a lease.Adoption if the database was adopted, and otherwise null.
+--   - adoption: a lease.Adoption if the database was adopted, and otherwise null; see also earlier_guards.sql.
 --   - installation: the environment that the database belongs to, or null if no migration named one.
 create table if not exists workflow_coordination.application (
     only_row boolean primary key default true check (only_row),
@@ -89,6 +89,9 @@ create table if not exists workflow_coordination.executor (
     poll_login name,
     -- How long it may begin no statement before a peer takes it over early, or null for any time.
     silence_ms bigint,
+    -- Whether it has its sessions admitted, and when a takeover first found none of them left; see sessions.sql.
+    admits_sessions boolean not null default false,
+    disconnected_at timestamptz,
     constraint executor_state_is_key unique (executor_id, state)
 ) with (fillfactor = 50);
 
@@ -240,6 +243,9 @@ begin
     if not exists (select from pg_attribute a where a.attrelid = 'workflow_coordination.executor'::regclass and a.attname = 'silence_ms') then
         alter table workflow_coordination.executor add column poll_login name, add column silence_ms bigint;
     end if;
+    if not exists (select from pg_attribute a where a.attrelid = 'workflow_coordination.executor'::regclass and a.attname = 'admits_sessions') then
+        alter table workflow_coordination.executor add column admits_sessions boolean not null default false, add column disconnected_at timestamptz;
+    end if;
     if not exists (select from pg_trigger t where t.tgrelid = 'workflow_coordination.application'::regclass and t.tgname = 'refuse_older') then
         create trigger refuse_older before insert on workflow_coordination.application for each row
             execute function workflow_coordination.refuse_older();
@@ -261,5 +267,25 @@ begin
     if to_regclass('workflow_coordination.set_aside_open') is null then
         create index set_aside_open on workflow_coordination.set_aside (settle_after) where signalled_at is null or settled_at is null;
     end if;
+end
+$$;
+
+-- advance_sequences moves each sequence of this schema past the highest ID in its table. Logical replication copies
+-- rows and no sequences, and an application that has none of its own gives nobody a reason to copy them.
+create or replace function workflow_coordination.advance_sequences() returns void
+language plpgsql set search_path = pg_catalog, pg_temp as $$
+declare
+    id record;
+begin
+    for id in
+        select d.objid::regclass as sequence, d.refobjid::regclass as relation, a.attname
+          from pg_sequence q join pg_class s on s.oid = q.seqrelid
+          join pg_depend d on (d.classid, d.objid, d.deptype) = ('pg_class'::regclass, s.oid, 'i')
+          join pg_attribute a on (a.attrelid, a.attnum) = (d.refobjid, d.refobjsubid)
+         where s.relnamespace = 'workflow_coordination'::regnamespace
+    loop
+        execute format('select setval($1, max(%1$I)) from %2$s having max(%1$I) > coalesce(pg_sequence_last_value($1), 0)', id.attname, id.relation)
+          using id.sequence;
+    end loop;
 end
 $$;

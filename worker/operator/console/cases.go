@@ -119,6 +119,7 @@ func symptoms() map[inspect.Check]symptom {
 		inspect.Catalog:             by("The journal is of another release"),
 		inspect.MultixactAge:        by("Vacuum falls behind"),
 		inspect.ExpiredExecutor:     by("Nobody revokes an expired lease", lost...),
+		inspect.UnendableSession:    by("A takeover lacks the right to end a session"),
 		inspect.OrphanedPending:     by("A takeover is overdue", lost...),
 		inspect.BlockedQueue:        by("Lost workers have all places of a queue", lost...),
 		inspect.AbandonedQueue:      by("A private queue has no worker", inspect.CauseOwnerNotRegistered),

@@ -3,6 +3,7 @@ package console
 import (
 	"strings"
 
+	logged "github.com/kesita/platform/coordination/event"
 	signal "github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/inspect"
 	"github.com/kesita/platform/coordination/journal"
@@ -80,7 +81,7 @@ func (all samples) addFindings(r Reading, application string) {
 	// The reasons are those of the workers' log, which the runbook goes by.
 	reasons := map[inspect.Check]signal.Reason{
 		inspect.MissingRegistryRow: signal.OwnerUnregistered, inspect.ForeignOwner: signal.OwnerUnregistered,
-		inspect.OrphanedPending: signal.TakeoverOverdue, inspect.EmptyWorkflowID: signal.WithoutID,
+		inspect.OrphanedPending: signal.TakeoverOverdue, inspect.EmptyWorkflowID: signal.WithoutID, inspect.UnendableSession: logged.NeedsSignalRight,
 	}
 	for _, f := range r.Findings {
 		switch {

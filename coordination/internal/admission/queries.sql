@@ -1,0 +1,23 @@
+-- The statements of package admission. All but record and can_be_ended run with whatever login and role an application's pool has.
+
+-- name: describe
+-- The start has a form that does not depend on the session's DateStyle.
+select pg_catalog.pg_is_in_recovery(), pg_catalog.pg_backend_pid(), pg_catalog.to_json(workflow_coordination.session_start()) #>> '{}'
+
+-- name: admit
+-- The three statements are one transaction, which a frozen worker cannot leave open. Its commit need not be durable, because the record
+-- lasts no longer than the server's process. The arguments are the executor's ID and whether the session is pooled.
+set transaction isolation level read committed, read write;
+set local synchronous_commit = off;
+select workflow_coordination.admit_session('%s', workflow_coordination.session_start(), %t)
+
+-- name: record
+select workflow_coordination.record_session($1, $2::text::integer, nullif($3::text, '')::timestamptz, $4)
+
+-- name: read_only
+-- The second statement is for a transaction that is already open.
+set default_transaction_read_only = on; set transaction_read_only = on
+
+-- name: can_be_ended
+select workflow_coordination.may_end(l.oid, l.oid) or workflow_coordination.may_end(n.nspowner, l.oid)
+  from pg_catalog.pg_roles l, pg_catalog.pg_namespace n where l.rolname = $1 and n.nspname = 'workflow_coordination'
