@@ -16,18 +16,15 @@ import (
 func adopted(t *testing.T) *fixture.Database {
 	t.Helper()
 	d := fixture.Unmigrated(t)
-	d.WorkerURL = d.OwnerURL
-	_, err := migrate.Adopt(t.Context(), d.OwnerURL, migrate.Adoption{Application: fixture.Application})
-	require.NoError(t, err)
+	adopt(t, d)
 	return d
 }
 
-func TestAdopted_ATableWithoutTheGuardIsLoggedAndStopsNoStart(t *testing.T) {
-	t.Parallel()
-	d := adopted(t)
-	d.Exec(t, d.OwnerURL, `create table refunds (); create table credits (); select workflow_coordination.guard_table('credits')`)
-	a := openPlain(t, sdkConfig(d))
-	require.Regexp(t, `"reason":"table_unguarded".*"tables":\["public.refunds"\]`, a.log.text())
+func adopt(t *testing.T, d *fixture.Database) {
+	t.Helper()
+	d.WorkerURL = d.OwnerURL
+	_, err := migrate.Adopt(t.Context(), d.OwnerURL, migrate.Adoption{Application: fixture.Application})
+	require.NoError(t, err)
 }
 
 // Open has a default retention, which must not reach the history from before the adoption.

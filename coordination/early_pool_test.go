@@ -28,12 +28,12 @@ import (
 
 const aNote = `insert into note default values`
 
-// adoptedWithNotes returns an adopted database with a guarded table, which the API's login may write too. The owner has no
+// adoptedWithNotes returns an adopted database with a table, which the API's login may write too. The owner has no
 // rights over that login's sessions.
 func adoptedWithNotes(t *testing.T) *fixture.Database {
 	t.Helper()
 	d := adopted(t)
-	d.Exec(t, d.OwnerURL, `create table note (); select workflow_coordination.guard_table('note')`)
+	d.Exec(t, d.OwnerURL, `create table note ()`)
 	d.Exec(t, d.AdminURL, `grant all on note to public; grant usage on schema public to public; grant connect on database "`+d.Name+`" to public`)
 	d.Exec(t, d.AdminURL, `revoke `+d.API.Name+`, pg_signal_backend from `+d.Owner.Name)
 	return d
@@ -138,6 +138,26 @@ func TestEarlyPool_AnApplicationThatUsesEveryConnectionDoesNotEndItsProcess(t *t
 	}
 }
 
+func TestEarlyPool_ARevocationEndsTheSessionsFromBeforeTheLease(t *testing.T) {
+	d, ctx := adoptedWithNotes(t), t.Context()
+	pool := earlyPool(t, d.WorkerURL)
+	held, err := pool.Acquire(ctx)
+	require.NoError(t, err)
+	defer held.Release()
+	tx, err := pool.BeginTx(ctx, pgx.TxOptions{IsoLevel: pgx.RepeatableRead})
+	require.NoError(t, err)
+	defer func() { _ = tx.Rollback(ctx) }()
+	require.NoError(t, writeNote(ctx, tx), "its snapshot hides the lease from here on")
+
+	a := openPlain(t, sdkConfig(d))
+	require.NoError(t, writeNote(ctx, held))
+	require.NoError(t, writeNote(ctx, tx))
+	takeOverLost(t, d, hold(t, d.WorkerURL), a.ExecutorID())
+	require.Error(t, writeNote(ctx, held))
+	require.Error(t, tx.Commit(ctx))
+	require.Equal(t, "1", harness.Watch(t, d).Text(t, `select count(*) from note`))
+}
+
 func TestNewContext_ConnectsAsTheSystemPoolDoes(t *testing.T) {
 	t.Parallel()
 	d := adoptedWithNotes(t)
@@ -206,7 +226,7 @@ func TestLogins_EndTheSessionsOfAnotherLoginUnderAnotherHostName(t *testing.T) {
 	t.Run("OfALostWorker", func(t *testing.T) {
 		pid := begin()
 		d.Expire(t, a.ExecutorID())
-		require.ErrorContains(t, writeNote(ctx, pool), "KF001")
+		require.ErrorContains(t, writeNote(ctx, pool), "KF001", "a new connection")
 		_, err := logins.EndSessions(ctx, control, a.ExecutorID())
 		require.NoError(t, err)
 		o.Await(t, "0", exists, pid)
@@ -230,13 +250,13 @@ func TestPooler_InSessionModeTheFenceSurvivesAReset(t *testing.T) {
 			conn, err := a.pool.Acquire(t.Context())
 			require.NoError(t, err)
 			defer conn.Release()
-			require.NoError(t, writeNote(t.Context(), conn))
-			d.Expire(t, a.ExecutorID())
 			for _, reset := range []string{"select", "reset all", "discard all"} {
+				require.NoError(t, writeNote(t.Context(), conn))
 				_, err = conn.Exec(t.Context(), reset)
 				require.NoError(t, err)
-				require.ErrorContains(t, writeNote(t.Context(), conn), "KF001", reset)
 			}
+			takeOverLost(t, d, hold(t, d.WorkerURL), a.ExecutorID()) // the session looks like one that the pooler has passed on
+			require.ErrorContains(t, writeNote(t.Context(), conn), "KF002")
 		})
 	}
 }

@@ -78,8 +78,8 @@ func (id Identity) FenceConnection(connection *pgx.ConnConfig) {
 	connection.DialFunc = id.wrapDialer(connection.DialFunc)
 	onError := connection.OnPgError
 	connection.OnPgError = func(conn *pgconn.PgConn, e *pgconn.PgError) bool {
-		kept := id.noteRefusal(conn, e)
-		return (onError == nil || onError(conn, e)) && kept
+		id.noteRefusal(e)
+		return onError == nil || onError(conn, e)
 	}
 }
 

@@ -127,20 +127,17 @@ func (id Identity) checkTransport(config *pgx.ConnConfig) error {
 	return CheckTransport(config)
 }
 
-// noteRefusal reports a write that the fence has refused, and returns whether to keep the session.
-func (id Identity) noteRefusal(conn *pgconn.PgConn, e *pgconn.PgError) (kept bool) {
-	kept = !admission.Explain(conn, e)
+func (id Identity) noteRefusal(e *pgconn.PgError) {
 	if id.Refused != nil && pgerr.RefusedWrite(e) {
 		id.Refused(e)
 	}
-	return kept
 }
 
 // onError is called for each error that the server sends on one of our own pools, and reports
 // whether to keep the session.
 func (id Identity) onError(conn *pgconn.PgConn, e *pgconn.PgError) bool {
-	kept := id.noteRefusal(conn, e)
-	return keepsSession(conn, e) && kept
+	id.noteRefusal(e)
+	return keepsSession(conn, e)
 }
 
 const (

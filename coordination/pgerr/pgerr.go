@@ -149,9 +149,7 @@ func Infrastructure(err error) bool {
 // RefusedWrite reports whether the fence refused a write, because the lease has ended or the
 // transaction is too old. It returns false for a failed lease check, which has the same SQLSTATEs.
 func RefusedWrite(pg *pgconn.PgError) bool {
-	// The last is the refusal in a session that package admission keeps read-only.
-	return strings.HasPrefix(pg.Code, "KF") &&
-		(strings.Contains(pg.Where, "guard_write()") || strings.Contains(pg.Where, "record_session(") || pg.Routine == "PreventCommandIfReadOnly")
+	return strings.HasPrefix(pg.Code, "KF") && (strings.Contains(pg.Where, "guard_write()") || strings.Contains(pg.Where, "record_session("))
 }
 
 // Unrecorded returns the reason why record_step() wrote no checkpoint, or "" for any other error.

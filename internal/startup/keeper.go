@@ -67,6 +67,14 @@ type Keeper struct {
 	// Then is called before each use of any session, with whether its settings have just been restored. After an error, nothing
 	// is sent. It may be nil.
 	Then func(ctx context.Context, session *pgconn.PgConn, restored bool) error
+	// Failed is called with the error of a use, before its caller gets it. It may be nil.
+	Failed func(session *pgconn.PgConn, err error)
+}
+
+func (k Keeper) ended(conn *pgx.Conn, err error) {
+	if err != nil && k.Failed != nil {
+		k.Failed(conn.PgConn(), err)
+	}
 }
 
 // statementStart matches what comes before the first word of a statement.
@@ -120,7 +128,9 @@ func (k Keeper) TraceQueryStart(ctx context.Context, conn *pgx.Conn, data pgx.Tr
 }
 
 // TraceQueryEnd implements pgx.QueryTracer.
-func (Keeper) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}
+func (k Keeper) TraceQueryEnd(_ context.Context, conn *pgx.Conn, data pgx.TraceQueryEndData) {
+	k.ended(conn, data.Err)
+}
 
 // TraceBatchStart implements pgx.BatchTracer.
 func (k Keeper) TraceBatchStart(ctx context.Context, conn *pgx.Conn, data pgx.TraceBatchStartData) context.Context {
@@ -134,10 +144,14 @@ func (k Keeper) TraceBatchStart(ctx context.Context, conn *pgx.Conn, data pgx.Tr
 }
 
 // TraceBatchQuery implements pgx.BatchTracer.
-func (Keeper) TraceBatchQuery(context.Context, *pgx.Conn, pgx.TraceBatchQueryData) {}
+func (k Keeper) TraceBatchQuery(_ context.Context, conn *pgx.Conn, data pgx.TraceBatchQueryData) {
+	k.ended(conn, data.Err)
+}
 
 // TraceBatchEnd implements pgx.BatchTracer.
-func (Keeper) TraceBatchEnd(context.Context, *pgx.Conn, pgx.TraceBatchEndData) {}
+func (k Keeper) TraceBatchEnd(_ context.Context, conn *pgx.Conn, data pgx.TraceBatchEndData) {
+	k.ended(conn, data.Err)
+}
 
 // TraceCopyFromStart implements pgx.CopyFromTracer.
 func (k Keeper) TraceCopyFromStart(ctx context.Context, conn *pgx.Conn, _ pgx.TraceCopyFromStartData) context.Context {
@@ -145,7 +159,9 @@ func (k Keeper) TraceCopyFromStart(ctx context.Context, conn *pgx.Conn, _ pgx.Tr
 }
 
 // TraceCopyFromEnd implements pgx.CopyFromTracer.
-func (Keeper) TraceCopyFromEnd(context.Context, *pgx.Conn, pgx.TraceCopyFromEndData) {}
+func (k Keeper) TraceCopyFromEnd(_ context.Context, conn *pgx.Conn, data pgx.TraceCopyFromEndData) {
+	k.ended(conn, data.Err)
+}
 
 // TraceAcquireStart implements pgxpool.AcquireTracer.
 func (Keeper) TraceAcquireStart(ctx context.Context, _ *pgxpool.Pool, _ pgxpool.TraceAcquireStartData) context.Context {

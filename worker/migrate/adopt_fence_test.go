@@ -2,68 +2,99 @@ package migrate_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
-	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/kesita/platform/coordination/lease"
-	"github.com/kesita/platform/coordination/timing"
-	"github.com/kesita/platform/test/harness/fixture"
+	"github.com/kesita/platform/test/harness"
 )
 
-// fenced opens a session as a pool of coordination.NewPool does.
-func (p plainDatabase) fenced(t *testing.T, executor uuid.UUID) *pgx.Conn {
+// asEarlierRelease does what the adoption of an earlier release does in a database of this one. It writes its record without the key
+// sessions_only, and then guards the tables.
+func (p plainDatabase) asEarlierRelease(t *testing.T) {
 	t.Helper()
-	config, err := pgxpool.ParseConfig(p.url)
-	require.NoError(t, err)
-	require.NoError(t, lease.Identity{ExecutorID: executor, Timing: timing.Production()}.Fence(config.ConnConfig.Copy(), config))
-	conn, err := pgx.ConnectConfig(t.Context(), config.ConnConfig)
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = conn.PgConn().Conn().Close() })
-	return conn
+	p.exec(t, `update workflow_coordination.application set adoption = adoption - 'sessions_only';
+		select workflow_coordination.guard_table('workflow_coordination.gate'), workflow_coordination.install_journal_guards(),
+		       workflow_coordination.guard_table(c.oid) or workflow_coordination.add_portable_guard(c.oid)
+		  from pg_class c where c.relnamespace = 'public'::regnamespace and c.relkind = 'r'`)
 }
 
-func TestPortableGuard_RefusesAnOpenTransactionAfterTheRevocation(t *testing.T) {
-	t.Parallel()
-	p := newPlain(t)
-	p.exec(t, `create table public.log (day int) partition by list (day); create table public.monday partition of public.log default;
-		create view public.every_day as table public.log;
-		alter table public.orders enable row level security, force row level security; create policy everyone on public.orders using (true)`)
-	p.adopt(t, shop())
-	for _, level := range []string{"read committed", "repeatable read", "serializable"} {
-		for _, write := range []string{
-			`insert into public.orders values (gen_random_uuid())`, `insert into public.log values (1)`, `insert into public.monday values (1)`,
-			`insert into public.every_day values (1)`, `with gone as (delete from public.log returning 1) table gone`, `truncate public.log`,
-		} {
-			id, _ := p.register(t, p.url, "v1")
-			worker := p.fenced(t, id)
-			begin := fmt.Sprintf(`begin isolation level %s; set local search_path = ''; select 1;`, level)
-			_, err := worker.Exec(t.Context(), begin+write+`; commit;`+begin)
-			require.NoError(t, err, "%s: %s", level, write)
-			p.expire(t, id)
-			p.exec(t, `select workflow_coordination.recover_executor(null, $1, 4, 100)`, id)
-			_, err = worker.Exec(t.Context(), write)
-			require.Equal(t, "KF002", state(err), "%s: %s", level, write)
-			require.NoError(t, worker.Close(t.Context()))
-		}
-	}
+func (p plainDatabase) guards(t *testing.T) int {
+	t.Helper()
+	return scan[int](t, p.conn, `select count(*) from pg_trigger where tgname like 'workflow\_%guard'`)
 }
 
-func TestServerTools_AFencedSessionCanPrepareATransaction(t *testing.T) {
+func TestAdopt_RemovesTheTriggersOnlyWhenNoEarlierWorkerCanWrite(t *testing.T) {
 	t.Parallel()
-	p := plainOf(t, fixture.UnmigratedOn(t, ownServer(t, map[string]string{"max_prepared_transactions": "1"})))
-	p.exec(t, `create table public.orders (id text primary key)`)
-	p.adopt(t, shop())
-	id, _ := p.register(t, p.url, "v1")
-	worker := p.fenced(t, id)
-	for _, statement := range []string{`begin`, `insert into public.orders values ('a')`, `prepare transaction 'order'`, `commit prepared 'order'`} {
-		_, err := worker.Exec(t.Context(), statement)
-		require.NoError(t, err, statement)
+	p := newAdopted(t)
+	fresh := p.objects(t)
+	_, session, err := p.registerEarlier(t)
+	require.Equal(t, "KF008", state(err), "such a worker would run unfenced")
+	require.NoError(t, session.Close(t.Context()))
+
+	p.asEarlierRelease(t)
+	guards := p.guards(t)
+	earlier, session, err := p.registerEarlier(t)
+	require.NoError(t, err)
+	current, admitted := p.register(t, p.url, "v1")
+	require.Empty(t, insertOrder(t, admitted))
+	require.Contains(t, p.adopt(t, shop()).GuardsKept, "still running")
+
+	p.revoke(t, earlier)
+	stopped := shop()
+	stopped.AssumeStopped = true
+	require.Contains(t, p.adopt(t, stopped).GuardsKept, "still running", "it is frozen, and has a session")
+	require.Equal(t, "KF002", insertOrder(t, session))
+	require.NoError(t, session.Close(t.Context()))
+	harness.Await(t, "it may still be frozen", func() bool { return strings.Contains(p.adopt(t, shop()).GuardsKept, "--assume-stopped") })
+	stopped.DryRun = true
+	require.Empty(t, p.adopt(t, stopped).StillGuarded)
+	require.Equal(t, guards, p.guards(t))
+
+	p.exec(t, `update workflow_coordination.executor set revoked_at = revoked_at - interval '25 hours'`)
+	report := p.adopt(t, shop())
+	require.Positive(t, report.GuardedBefore)
+	require.Empty(t, report.StillGuarded)
+	require.Equal(t, fresh, p.objects(t))
+	_, _, err = p.registerEarlier(t)
+	require.Equal(t, "KF008", state(err))
+	require.Empty(t, insertOrder(t, admitted))
+	p.revoke(t, current)
+	requireEnded(t, admitted)
+}
+
+func TestAdopt_LeavesTheTriggerOfATableInUseToALaterRun(t *testing.T) {
+	t.Parallel()
+	p := newAdopted(t)
+	p.exec(t, `create table public."Refunds" ()`)
+	p.asEarlierRelease(t)
+	report := p.Connect(t, p.url)
+	_, err := report.Exec(t.Context(), `begin; table public.orders`)
+	require.NoError(t, err)
+	kept := p.adopt(t, shop())
+	require.Equal(t, []string{"public.orders"}, kept.StillGuarded)
+	require.Contains(t, kept.GuardsKept, "long transaction")
+	_, worker := p.register(t, p.url, "v1")
+	require.Empty(t, insertOrder(t, worker))
+
+	require.NoError(t, report.Close(t.Context()))
+	require.Empty(t, p.adopt(t, shop()).StillGuarded)
+	require.Zero(t, p.guards(t))
+}
+
+// Logical replication copies the rows, and leaves the sequences at their start.
+func TestAdopt_AndAStartingWorkerAdvanceTheSequences(t *testing.T) {
+	t.Parallel()
+	p := newAdopted(t)
+	const takeover = `insert into workflow_coordination.takeover (workflow_id, lost_executor, cause, action, attempts, checkpoints)
+		values ('order', gen_random_uuid(), 'expired', 'reenqueued', 1, 0)`
+	p.exec(t, takeover)
+	for _, mend := range []func(){func() { p.adopt(t, shop()) }, func() { p.register(t, p.url, "v1") }} {
+		p.exec(t, `alter table workflow_coordination.takeover alter takeover_id restart`)
+		mend()
+		p.exec(t, takeover)
 	}
-	require.Equal(t, "a", scan[string](t, p.conn, `select id from public.orders`))
 }
 
 func TestAdopt_NamesTheLoginsWhoseSessionsAPeerCouldNotEnd(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/timing"
+	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/fixture"
 	"github.com/kesita/platform/worker/migrate"
 )
@@ -79,14 +80,39 @@ func (p plainDatabase) as(t *testing.T, url string, executor uuid.UUID) *pgx.Con
 	return conn
 }
 
-// register starts a lease, and returns the executor with a session of its own.
+// register starts a lease, and returns the executor with its only session, which is admitted.
 func (p plainDatabase) register(t *testing.T, url, version string) (uuid.UUID, *pgx.Conn) {
 	t.Helper()
+	h := fixture.Hold(t, url, "shop", version)
+	conn := p.as(t, url, h.ExecutorID)
+	h.Control.Close()
+	return h.ExecutorID, conn
+}
+
+// registerEarlier starts the lease of a worker of an earlier release, which has no session admitted.
+func (p plainDatabase) registerEarlier(t *testing.T) (uuid.UUID, *pgx.Conn, error) {
+	t.Helper()
 	id := uuid.New()
-	conn := p.as(t, url, id)
-	_, err := conn.Exec(t.Context(), `select workflow_coordination.register_executor($1, 'shop', $2, $3, 60000, '', '')`, id, version, leaseMS)
-	require.NoError(t, err)
-	return id, conn
+	conn := p.as(t, p.url, id)
+	_, err := conn.Exec(t.Context(), `select workflow_coordination.register_executor($1, 'shop', 'v1', $2, 60000, '', '')`, id, leaseMS)
+	return id, conn, err
+}
+
+// revoke expires a lease and takes it over.
+func (p plainDatabase) revoke(t *testing.T, executor uuid.UUID) {
+	t.Helper()
+	p.expire(t, executor)
+	harness.Await(t, "the takeover", func() bool {
+		return scan[string](t, p.conn, `select outcome from workflow_coordination.recover_executor(null, $1, 4, 100)`, executor) == "recovered"
+	})
+}
+
+// requireEnded checks that the server has ended a session.
+func requireEnded(t *testing.T, conn *pgx.Conn) {
+	t.Helper()
+	_, err := conn.Exec(t.Context(), `insert into public.orders values (gen_random_uuid())`)
+	require.Error(t, err)
+	require.True(t, conn.IsClosed(), err)
 }
 
 func (p plainDatabase) expire(t *testing.T, executor uuid.UUID) {

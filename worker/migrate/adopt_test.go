@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
-	"github.com/google/uuid"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
@@ -35,13 +34,8 @@ func TestAdopt_FencesOnlySessionsWithAnExecutorID(t *testing.T) {
 			require.NoError(t, journal.ThisBuild().Verify(t.Context(), worker, "shop"))
 			require.NoError(t, lease.VerifyGuards(t.Context(), worker))
 			require.Empty(t, insertOrder(t, worker), "a valid lease")
-			p.expire(t, id)
-			require.Equal(t, "KF001", insertOrder(t, worker), "an expired lease")
-			for _, table := range []string{"dbos.operation_outputs", "dbos.transaction_completion"} {
-				_, err := worker.Exec(t.Context(), "delete from "+table)
-				require.Equal(t, "KF001", state(err), table)
-			}
-			require.Equal(t, "KF003", insertOrder(t, p.as(t, p.url, uuid.New())), "an ID that the registry has lost")
+			p.revoke(t, id)
+			requireEnded(t, worker)
 			require.Empty(t, insertOrder(t, p.conn), "no ID")
 		})
 	}
@@ -128,22 +122,20 @@ func TestAdopt_UpgradesAnOlderJournalButNotInADryRun(t *testing.T) {
 	}
 }
 
-func TestAdopt_GuardsWhatIsNamedAndRemembersIt(t *testing.T) {
+func TestAdopt_TouchesNoTableOfTheApplicationAndStillAcceptsTheirNames(t *testing.T) {
 	t.Parallel()
 	p := newPlain(t)
-	p.exec(t, `create schema billing; create table billing."Invoice" (); create view billing.open as select 1;
-		create schema audit; create table audit.other ();
-		create table audit.log (day int) partition by list (day); create table audit.monday partition of audit.log default`)
-	named := migrate.Adoption{Application: "shop", Schemas: []string{"billing"}, Tables: []string{"audit.log"}}
-	report := p.adopt(t, named)
-	require.Equal(t, []string{"audit.log", "audit.monday", `billing."Invoice"`}, report.Guarded)
-	require.Equal(t, []string{"audit", "public"}, report.LeftOut)
+	p.Exec(t, p.AdminURL, `create table public.theirs (); grant create on schema public to public`)
+	_, err := p.Connect(t, p.AdminURL).Exec(t.Context(), `begin; lock table public.orders, public.theirs`)
+	require.NoError(t, err)
+	p.adopt(t, migrate.Adoption{Application: "shop", Schemas: []string{"billing"}, Tables: []string{"audit.log"}})
+	p.adopt(t, shop())
+	recorded, err := lease.ReadAdoption(t.Context(), p.conn)
+	require.NoError(t, err)
+	require.Equal(t, &lease.Adoption{Schemas: []string{"billing", "public"}, Tables: []string{"audit.log"}}, recorded, "for a rollback")
 
-	p.exec(t, `create table billing.refund (); create table billing.credit (); select workflow_coordination.guard_table('billing.credit')`)
-	require.NoError(t, lease.VerifyGuards(t.Context(), p.conn), "a new table keeps workers from starting")
-	require.Equal(t, []string{"billing.refund"}, p.adopt(t, shop()).Guarded)
-	require.True(t, scan[bool](t, p.conn, `select workflow_coordination.is_guarded('billing.refund')`))
-	require.False(t, scan[bool](t, p.conn, `select workflow_coordination.is_guarded('public.orders')`))
+	p.Exec(t, p.AdminURL, `grant usage on schema public to public; set role `+p.API.Name+`; create table public.refund (); select workflow_coordination.guard_table('public.refund')`)
+	require.Zero(t, p.guards(t))
 }
 
 func TestAdopt_RefusesBeforeItChangesAnything(t *testing.T) {
@@ -153,13 +145,8 @@ func TestAdopt_RefusesBeforeItChangesAnything(t *testing.T) {
 		adoption migrate.Adoption
 		want     string
 	}{
-		"NoApplication":      {"", migrate.Adoption{}, "name is missing"},
-		"UnknownSchema":      {"", migrate.Adoption{Application: "shop", Schemas: []string{"nowhere"}}, `no schema "nowhere"`},
-		"UnknownTable":       {"", migrate.Adoption{Application: "shop", Tables: []string{"nothing"}}, `no table "nothing"`},
-		"MalformedTable":     {"", migrate.Adoption{Application: "shop", Tables: []string{"a.b.c.d"}}, `table "a.b.c.d"`},
-		"SystemSchema":       {"", migrate.Adoption{Application: "shop", Schemas: []string{"pg_catalog"}}, "belongs to PostgreSQL"},
-		"TableOfAnotherRole": {`create table public.theirs ()`, shop(), "public.theirs (owner "},
-		"JournalElsewhere":   {`create schema flows; create table flows.dbos_migrations ()`, shop(), "the journal is in the schema flows"},
+		"NoApplication":    {"", migrate.Adoption{}, "name is missing"},
+		"JournalElsewhere": {`create schema flows; create table flows.dbos_migrations ()`, shop(), "the journal is in the schema flows"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -229,8 +216,9 @@ func TestAdopt_RevokesNothingAndLetsTheJournalsWritersWork(t *testing.T) {
 	require.Empty(t, insertOrder(t, p.Connect(t, p.APIURL)), "another program's login")
 	for _, url := range []string{p.WorkerURL, p.OwnerURL} {
 		id, worker := p.register(t, url, "v1")
-		p.expire(t, id)
-		require.Equal(t, "KF001", insertOrder(t, worker))
+		require.Empty(t, insertOrder(t, worker))
+		p.revoke(t, id)
+		requireEnded(t, worker)
 	}
 }
 

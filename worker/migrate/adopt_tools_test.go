@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
-	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/coordination"
@@ -49,11 +47,10 @@ func (p plainDatabase) requireFenced(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, dbos.Launch(sdk))
 	require.NoError(t, dbos.Shutdown(sdk, patience))
-	require.True(t, scan[bool](t, p.conn, `select workflow_coordination.is_guarded('public.orders')`))
 	id, worker := p.register(t, p.url, "v1")
 	require.Empty(t, insertOrder(t, worker))
-	p.expire(t, id)
-	require.Equal(t, "KF001", insertOrder(t, worker))
+	p.revoke(t, id)
+	requireEnded(t, worker)
 }
 
 func TestDump_RestoresIntoAnEmptyDatabase(t *testing.T) {
@@ -69,54 +66,12 @@ func TestDump_RestoresIntoAnEmptyDatabase(t *testing.T) {
 			copyWithDump(t, source.url, p.url, strings.Fields(flags)...)
 			require.Equal(t, "old", scan[string](t, p.conn, `select id from public.orders`))
 			require.Empty(t, insertOrder(t, p.conn))
-			require.NotEmpty(t, insertOrder(t, p.as(t, p.url, uuid.New())), "a worker without a lease in this database")
 			if adoptAgain {
 				p.adopt(t, shop())
 			}
 			p.requireFenced(t)
 		})
 	}
-}
-
-func TestAdopt_MakesTheGuardOfAnEarlierReleasePortable(t *testing.T) {
-	t.Parallel()
-	p := newAdopted(t)
-	p.exec(t, `create or replace trigger workflow_lease_guard before insert or update or delete or truncate on public.orders
-		for each statement execute function workflow_coordination.guard_write(); alter table public.orders enable always trigger workflow_lease_guard`)
-	require.Empty(t, p.adopt(t, shop()).Guarded)
-	copyWithDump(t, p.url, fixture.Unmigrated(t).OwnerURL, "--table=orders")
-}
-
-func TestPortableGuard_FencesEveryWriteOfAnyRole(t *testing.T) {
-	t.Parallel()
-	p := newAdopted(t)
-	p.exec(t, `grant usage on schema public to public; grant all on public.orders to public`)
-	id, worker := p.register(t, p.AdminURL, "v1")
-	_, err := worker.Exec(t.Context(), fmt.Sprintf(`set session_replication_role = replica; set role %q`, p.API.Name))
-	require.NoError(t, err)
-	writes := func(want string) {
-		for _, write := range []string{`insert into public.orders values ('a')`, `update public.orders set id = 'b'`, `delete from public.orders`, `truncate public.orders`} {
-			_, err := worker.Exec(t.Context(), write)
-			require.Equal(t, want, state(err), write)
-		}
-		_, err := worker.CopyFrom(t.Context(), pgx.Identifier{"public", "orders"}, []string{"id"}, pgx.CopyFromRows([][]any{{"c"}}))
-		require.Equal(t, want, state(err), "copy")
-	}
-	writes("")
-
-	tx, err := worker.Begin(t.Context())
-	require.NoError(t, err)
-	require.Empty(t, insertOrder(t, worker))
-	_, err = p.conn.Exec(t.Context(), `select from workflow_coordination.executor for update nowait`)
-	require.Equal(t, "55P03", state(err), "a revocation waits for the write")
-	require.NoError(t, tx.Commit(t.Context()))
-
-	p.expire(t, id)
-	writes("KF001")
-	p.exec(t, `alter table workflow_coordination.gate disable trigger workflow_lease_guard`)
-	require.False(t, scan[bool](t, p.conn, `select workflow_coordination.is_guarded('public.orders')`))
-	p.adopt(t, shop())
-	writes("KF001")
 }
 
 // holdEverything keeps the locks of a backup on every table and view, and those of a writer on

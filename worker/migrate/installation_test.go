@@ -278,16 +278,3 @@ func TestInstallation_GuardsAnAdoptedDatabase(t *testing.T) {
 		require.ErrorIs(t, err, coordination.ErrConfiguration)
 	}
 }
-
-func TestAdopt_AcceptsNamesThatTheApplicationWillCreateInAnEmptyDatabase(t *testing.T) {
-	t.Parallel()
-	d := fixture.Unmigrated(t)
-	p := plainDatabase{d, d.OwnerURL, d.Connect(t, d.OwnerURL)}
-	job := migrate.Adoption{Application: "shop", Schemas: []string{"Billing"}, Tables: []string{"audit.log", "refund"}}
-	p.adopt(t, job)
-	p.exec(t, `create schema billing; create table billing.invoice (id integer); create table refund (id integer)`)
-	require.ElementsMatch(t, []string{"billing.invoice", "public.refund"}, p.adopt(t, job).Guarded)
-	job.Schemas = []string{"biling"}
-	_, err := migrate.Adopt(t.Context(), p.url, job)
-	require.ErrorContains(t, err, `there is no schema "biling"`)
-}

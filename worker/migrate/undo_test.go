@@ -62,7 +62,6 @@ func TestUndo_KeepsTheFenceWhileAWorkerCouldWrite(t *testing.T) {
 	p.expire(t, frozen)
 	_, err := migrate.Undo(t.Context(), p.url, shop())
 	require.ErrorContains(t, err, "still connected: "+frozen.String())
-	require.Equal(t, "KF001", insertOrder(t, session))
 	require.NoError(t, session.Close(t.Context()))
 
 	cutOff, session := p.register(t, p.url, "v1")
@@ -98,6 +97,8 @@ func TestUndo_RefusesToLoseAnything(t *testing.T) {
 func TestUndo_ChangesNothingInADryRunAndAllowsANewAdoption(t *testing.T) {
 	t.Parallel()
 	p := newAdopted(t)
+	fresh := p.objects(t)
+	p.asEarlierRelease(t)
 	before, dry := p.objects(t), shop()
 	dry.DryRun = true
 	report, err := migrate.Undo(t.Context(), p.url, dry)
@@ -106,5 +107,5 @@ func TestUndo_ChangesNothingInADryRunAndAllowsANewAdoption(t *testing.T) {
 	require.Equal(t, before, p.objects(t))
 	p.undo(t)
 	p.adopt(t, shop())
-	require.Equal(t, before, p.objects(t))
+	require.Equal(t, fresh, p.objects(t))
 }

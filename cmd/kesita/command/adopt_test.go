@@ -52,17 +52,21 @@ func TestDoctor_ProvesTheFenceWithOneLoginAndOnlyAdvisesMore(t *testing.T) {
 	require.Contains(t, text, "the fence was tried as")
 	require.Contains(t, text, "advice: this database has one login")
 
-	p.exec(t, `create table refunds (); alter table orders disable trigger all; drop trigger workflow_lease_guard on dbos.streams`)
+	p.exec(t, `create or replace function workflow_coordination.disconnect(p_lost workflow_coordination.executor) returns boolean language sql as 'select true';
+		create or replace function workflow_coordination.admit_session(p_executor uuid, p_started timestamptz, p_pooled boolean) returns void language sql as ''`)
 	var found struct{ Databases []inspect.Report }
 	require.NoError(t, json.Unmarshal([]byte(call(t, environ, "", "doctor", "-o", "json").stdout), &found))
 	var faults []string
 	for _, f := range found.Databases[0].Findings {
 		if f.Severity != inspect.OK {
-			faults = append(faults, string(f.Check)+" "+f.Object)
+			faults = append(faults, string(f.Check)+": "+f.Detail)
 			require.Contains(t, f.Remedy, "kesita adopt --application shop --yes")
 		}
 	}
-	require.Equal(t, []string{"fence orders", "unguarded_table dbos.streams", "unguarded_table public.orders", "unguarded_table public.refunds"}, faults)
+	require.Subset(t, faults, []string{
+		"fence: a transaction of a revoked executor could still commit", "fence: a session of a revoked executor was let through",
+		"guard_function: its body differs from that of this release, so it was changed by hand",
+	})
 	ok(t, environ, "", "adopt", "--application", "shop", "--yes")
 	ok(t, environ, "", "doctor")
 }

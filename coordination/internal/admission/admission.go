@@ -3,13 +3,14 @@
 // coordination/lease/sql/sessions.sql.
 //
 // Two kinds of sessions are kept read-only instead: those on a standby, where nothing can be recorded, and all
-// sessions after a clean stop, when the application may still be answering reads. That costs a round trip before each
+// sessions after a clean stop, when the application may still be answering reads. That costs round trips before each
 // statement. It does not stop a write that shares a round trip with BEGIN READ WRITE.
 package admission
 
 import (
 	"context"
 	_ "embed" // the queries
+	"errors"
 	"fmt"
 	"runtime"
 	"sync"
@@ -71,21 +72,20 @@ func (g *Gate) Open(control *pgxpool.Pool) { g.control.Store(control) }
 func (g *Gate) Release() { g.released.Store(true) }
 
 // Keeper returns the tracer that each of the executor's pools needs.
-func (g *Gate) Keeper() startup.Keeper { return startup.Keeper{Then: g.Admit} }
+func (g *Gate) Keeper() startup.Keeper { return startup.Keeper{Then: g.Admit, Failed: explain} }
 
 // session is what a connection keeps under sessionKey.
 type session struct {
 	gate           *Gate
 	pooled, exempt bool
-	admitted       bool
-	standby        bool
+	// admitted is set once the database has recorded the session. standby is set while its server could not do that.
+	admitted, standby bool
 }
 
 const sessionKey = "kesita.admission"
 
-func (s *session) readOnly() bool {
-	return !s.exempt && s.gate.control.Load() != nil && (s.standby || s.gate.released.Load())
-}
+// fenced reports whether the session needs an admission.
+func (s *session) fenced() bool { return !s.exempt && s.gate.control.Load() != nil }
 
 type exemptKey struct{}
 
@@ -110,53 +110,57 @@ func (g *Gate) Admit(ctx context.Context, conn *pgconn.PgConn, renamed bool) err
 	if renamed && s.pooled {
 		s.admitted = false
 	}
-	if s.exempt || s.gate.control.Load() == nil || conn.TxStatus() == 'E' { // a failed transaction can only end
+	if !s.fenced() || conn.TxStatus() == 'E' { // a failed transaction can only end
 		return nil
 	}
-	if !s.admitted && !s.readOnly() {
+	released := s.gate.released.Load()
+	if !s.admitted && !released {
 		if err := s.admit(ctx, conn); err != nil {
 			return fmt.Errorf("admit session: %w", err)
 		}
 	}
-	if s.readOnly() {
+	if !s.admitted || released {
 		return conn.Exec(ctx, queries.Get("read_only")).Close()
 	}
 	return nil
 }
 
-// admit has the session recorded. An open transaction would hide the record from a revocation, so another session
-// writes it in that case.
+// admit has the session recorded, unless its server is a standby. An open transaction would hide the record from a
+// revocation, so another session writes it in that case.
 func (s *session) admit(ctx context.Context, conn *pgconn.PgConn) (err error) {
+	idle := conn.TxStatus() == 'I'
+	if s.standby && !idle { // the transaction is read-only, even if the server has been promoted
+		return nil
+	}
 	result := conn.ExecParams(ctx, queries.Get("describe"), nil, nil, nil, nil).Read()
 	if result.Err != nil {
 		return result.Err
 	}
-	standby, pid, started := string(result.Rows[0][0]), string(result.Rows[0][1]), string(result.Rows[0][2])
+	standby, pid, started := string(result.Rows[0][0]) == "t", string(result.Rows[0][1]), string(result.Rows[0][2])
 	switch {
-	case standby == "t":
+	case standby:
 		s.standby = true
 		return nil
-	case conn.TxStatus() == 'I':
+	case idle:
 		err = conn.Exec(ctx, fmt.Sprintf(queries.Get("admit"), s.gate.executor, s.pooled)).Close()
 	default:
 		_, err = s.gate.control.Load().Exec(ctx, queries.Get("record"), s.gate.executor, pid, started, s.pooled)
+	}
+	if err == nil && s.standby {
+		err = conn.Exec(ctx, queries.Get("writable")).Close()
+		s.standby = err != nil
 	}
 	s.admitted = err == nil
 	return err
 }
 
-// Explain reports whether an error is the refusal of a write in a session that is kept read-only. The caller must then
-// close the connection, so that its pool opens one that may be admitted. After a release, the error becomes the fence's.
-func Explain(conn *pgconn.PgConn, e *pgconn.PgError) (refused bool) {
+// explain turns the server's refusal of a write after a release into the fence's error.
+func explain(conn *pgconn.PgConn, err error) {
 	const readOnly, leaseEnded = "25006", "KF002"
 	s, attached := conn.CustomData()[sessionKey].(*session)
-	if e.Code != readOnly || !attached || !s.readOnly() {
-		return false
-	}
-	if s.gate.released.Load() {
+	if e, refused := errors.AsType[*pgconn.PgError](err); refused && e.Code == readOnly && attached && s.fenced() && s.gate.released.Load() {
 		e.Code, e.Message = leaseEnded, fmt.Sprintf("write refused: lease of executor %s was released", s.gate.executor)
 	}
-	return true
 }
 
 // CanBeEnded reports whether the sessions of a login can be ended by that login itself, or by the owner of the

@@ -18,6 +18,9 @@ select workflow_coordination.record_session($1, $2::text::integer, nullif($3::te
 -- The second statement is for a transaction that is already open.
 set default_transaction_read_only = on; set transaction_read_only = on
 
+-- name: writable
+reset default_transaction_read_only
+
 -- name: can_be_ended
 select workflow_coordination.may_end(l.oid, l.oid) or workflow_coordination.may_end(n.nspowner, l.oid)
   from pg_catalog.pg_roles l, pg_catalog.pg_namespace n where l.rolname = $1 and n.nspname = 'workflow_coordination'

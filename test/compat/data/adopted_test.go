@@ -55,6 +55,19 @@ func (d depot) must(program string, args ...string) string {
 
 func (d depot) adopt(b build) { d.must(b.kesita, "adopt", "--application", depotName, "--yes") }
 
+func (d depot) hasGuards() bool {
+	return d.Text(depotName, `select count(*)::text from pg_trigger where tgname like 'workflow\_%guard'`) != "0"
+}
+
+// removeGuards ends an upgrade, once every process of the old release is gone.
+func (d depot) removeGuards() {
+	d.Text(depotName, `update workflow_coordination.executor set expires_at = least(expires_at, now()) where not admits_sessions returning ''`)
+	harness.Await(d.t, "the triggers are removed", func() bool {
+		d.must(d.current.kesita, "adopt", "--application", depotName, "--yes", "--assume-stopped")
+		return !d.hasGuards()
+	})
+}
+
 func (d depot) start(b build, environ ...string) *installation.Process {
 	return installation.Start(d.t, b.program, append(environ, "DATABASE_URL="+d.url)).AwaitOutput("the depot is open")
 }
@@ -177,6 +190,8 @@ func TestAdoptedDatabase_KeepsEveryRowAndFinishesAllWork(t *testing.T) {
 		rows.Forget("dbos.workflow_status", "held") // the journal's status for held work is no promise; release checks that it stays held
 		d.adopt(d.current)
 		d.adopt(d.current)
+		require.True(t, d.hasGuards(), "the killed process may only be frozen")
+		d.removeGuards()
 		r.Refuse(t, compat.Adopted, rows.Losses(t))
 		fresh := depot{Server: installation.StartServer(t), t: t}
 		fresh.url = fresh.CreateApplication(depotName, depotTables)
@@ -206,6 +221,8 @@ func TestAdoptedDatabase_BothVersionsShareTheWorkAndARollbackFinishesIt(t *testi
 
 		t.Log("adopt runs while an old process has work, and that goes on afterwards")
 		d.adopt(d.current)
+		d.must(d.current.kesita, "adopt", "--application", depotName, "--yes", "--assume-stopped")
+		require.True(t, d.hasGuards(), "the old process depends on them")
 		d.submit("brief", "after")
 		d.finish("after")
 
@@ -215,6 +232,12 @@ func TestAdoptedDatabase_BothVersionsShareTheWorkAndARollbackFinishesIt(t *testi
 		if d.parks {
 			d.beginMisfit()
 		}
+
+		t.Log("the triggers go while the new process runs, and an old one then refuses to start")
+		d.removeGuards()
+		refused := d.run(d.old.program)
+		require.NotZero(t, refused.Status)
+		require.Contains(t, refused.Stdout+refused.Stderr, "run kesita adopt of the same release")
 		current.Stop()
 
 		t.Log("the rollback runs the old adopt again, and an old process takes over from a new one, also what that has held or parked")
@@ -222,6 +245,7 @@ func TestAdoptedDatabase_BothVersionsShareTheWorkAndARollbackFinishesIt(t *testi
 		d.submit("gate", "new")
 		d.awaitGate("new", 1)
 		d.adopt(d.old)
+		require.Contains(t, d.must(d.old.kesita, "--output", "json", "adopt", "--application", depotName), `"guarded": []`, "every table has its trigger again")
 		old = d.handOver(current, d.old, "rollback")
 		d.finish("new")
 		if d.parks {
