@@ -19,6 +19,11 @@
       coordination/recovery.Watch.MayVanish is new: *watch
       coordination/recovery.Watch.Polled is new: *watch
       coordination/recovery.Watch.Silence is new: *watch
+      coordination/event.CannotEndSessions is new: &signal The catalog of log lines has a constant for each reason, and programs match lines by it.
+      coordination/event.NeedsSignalRight is new: *signal
+      coordination/inspect.UnendableSession is new: Each check of doctor has a constant, and the console goes by it.
+      coordination/timing.GuardRemoval is new: &duration Package migrate needs it, and all durations are in package timing.
+      coordination/timing.LongestFreeze is new: *duration
 
 - commit: 1121f21bc244b2a63618e4848c4239099ccdc2ed
   nightly: [output, rolling]

@@ -29,7 +29,7 @@ func TestReadme_AnOrdinaryDBOSApplicationSurvivesAKilledProcess(t *testing.T) {
 	fromGit(t).get(t, dir, lines[:3]...)
 	_, err = conn.Exec(t.Context(), strings.Split(lines[3], "'")[1]) // not every PostgreSQL that the tests fetch has psql
 	require.NoError(t, err)
-	require.Contains(t, run(t, dir, lines[4], "DATABASE_URL="+url), "guard these tables: public.charge")
+	require.Contains(t, run(t, dir, lines[4], "DATABASE_URL="+url), "create the schema workflow_coordination")
 
 	first := terminal.Start(t, shell(dir, "exec "+lines[5], "DATABASE_URL="+url))
 	kill := first.Await(t, `run: (kill -9 \d+)\n`)[1]

@@ -37,7 +37,7 @@ func TestAdopt_ShowsItsPlanAndActsOnlyWithYes(t *testing.T) {
 	require.Zero(t, p.count(t, installed))
 	run("adopt.txt", "--yes")
 	require.Equal(t, 1, p.count(t, installed))
-	require.Contains(t, ok(t, environ, "", "adopt", "--application", "shop", "--schema", "reports", "--yes", "-o", "json"), `"reports.daily"`)
+	require.Contains(t, ok(t, environ, "", "adopt", "--application", "shop", "--schema", "reports", "--yes", "-o", "json"), `"guarded": []`)
 
 	require.Equal(t, coordination.ExitUsage, call(t, environ, "", "adopt").code, "no application")
 	require.Equal(t, coordination.ExitUsage, call(t, environ, "", "adopt", "--application", "shop", "--undo", "--table", "orders").code)

@@ -14,7 +14,7 @@ func shared(ctx context.Context) (dbos.Context, record) {
 	return sdk, write
 }
 
-// migrated runs migrations, one of which writes to a table that the adoption guards.
+// migrated runs migrations, one of which writes to a table of the application.
 func migrated(ctx context.Context, pool *pgxpool.Pool) record {
 	write := through(ctx, pool)
 	must(pool.Exec(ctx, `delete from effect where step is null`))
