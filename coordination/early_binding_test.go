@@ -80,6 +80,8 @@ func TestEarlyPool_ThatWasIdleDuringTheWholeLeaseIsFencedAfterIt(t *testing.T) {
 
 func TestEarlyPool_ConnectionsThatOutlastTheStartOrEndOfALease(t *testing.T) {
 	d, ctx := adoptedWithNotes(t), t.Context()
+	// As during an upgrade, the table has a guard, which looks for the lease in the transaction's snapshot.
+	d.Exec(t, d.OwnerURL, `update workflow_coordination.application set adoption = adoption - 'sessions_only'; select workflow_coordination.guard_table('note')`)
 	pool := earlyPool(t, d.WorkerURL+"&pool_max_conns=8")
 	snapshot := acquire(t, pool, `begin isolation level repeatable read; select from note`)
 	open, failed, idle := acquire(t, pool, `begin`), acquire(t, pool, `begin`), acquire(t, pool, `select`)

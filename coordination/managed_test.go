@@ -9,7 +9,6 @@ import (
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
@@ -98,11 +97,11 @@ func TestManaged_AWorkerRunsAndTakesOverWithoutATimelineBehindAProxyThatForwards
 	require.Equal(t, "application_name default_transaction_isolation idle_in_transaction_session_timeout statement_timeout synchronous_commit tcp_user_timeout", limits)
 }
 
-// An adopted database lets sessions without an ID write, so there the fence depends on the ID's arrival.
+// A proxy that has begun to drop the ID may also pass the session on to other clients.
 func TestManaged_ASessionThatLostItsIDWritesNothingToAnAdoptedDatabase(t *testing.T) {
 	t.Parallel()
 	d := adopted(t)
-	d.Exec(t, d.OwnerURL, `create table charge (); select workflow_coordination.guard_table('charge')`)
+	d.Exec(t, d.OwnerURL, `create table charge ()`)
 	const charge = `insert into charge default values`
 	var drops atomic.Bool
 	d.WorkerURL = gateway.Start(t, d.WorkerURL, gateway.Rules{Forwards: func(string) bool { return !drops.Load() }}).URL(d.WorkerURL)
@@ -127,17 +126,6 @@ func TestManaged_ASessionThatLostItsIDWritesNothingToAnAdoptedDatabase(t *testin
 			require.True(t, pgerr.Infrastructure(err), "it must not become the result of a step")
 		})
 	}
-	// A pooler can change the server session under a connection that was checked.
-	t.Run("AfterTheCheck", func(t *testing.T) {
-		config, err := pgx.ParseConfig(d.OwnerURL)
-		require.NoError(t, err)
-		config.RuntimeParams["application_name"] = "kesita:" + a.id()
-		conn, err := pgx.ConnectConfig(t.Context(), config)
-		require.NoError(t, err)
-		defer func() { _ = conn.Close(t.Context()) }()
-		_, err = conn.Exec(t.Context(), charge)
-		require.ErrorContains(t, err, "KF003")
-	})
 	drops.Store(false)
 	require.Equal(t, "0", harness.Watch(t, d).Text(t, `select count(*) from charge`))
 	_, err = configured.Exec(t.Context(), charge)

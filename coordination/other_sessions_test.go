@@ -3,7 +3,6 @@ package coordination_test
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
 	"github.com/jackc/pgx/v5"
@@ -30,8 +29,7 @@ func TestTakeover_EndsAFrozenTransactionOfAnotherLoginBehindAPooler(t *testing.T
 	t.Parallel()
 	d := adoptedWithNotes(t)
 	o, second := harness.Watch(t, d), pooler.Start(t, d.APIURL, "session", "")
-	lost := d.Executor(t, time.Hour.Milliseconds())
-	o.Exec(t, `update workflow_coordination.executor set any_login = true`)
+	lost := hold(t, d.WorkerURL).ExecutorID
 	journaltest.Insert(t, d.Connect(t, d.OwnerURL), journaltest.Pending("one", lost, fixture.Application, fixture.Version))
 	frozen := acquire(t, ordinaryPool(t, second, func(config *pgxpool.Config) {
 		require.NoError(t, lease.Identity{ExecutorID: lost, Timing: timing.Production(), Pooled: true}.Fence(config.ConnConfig.Copy(), config))

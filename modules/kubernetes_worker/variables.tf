@@ -125,7 +125,7 @@ variable "accept_doubtful" {
 }
 
 variable "adopted" {
-  description = "Set this for a DBOS application that has adopted Kesita. It has one login, so `database.worker` may also be `migration.owner`, and the migration runs `kesita adopt` for the AppName `application` (by default `service`), with `schemas` and `tables` to guard. The application must listen on `port`, read its URL from `database_url_variable`, and serve `Runtime.Health` and the metrics at these paths. `health.pause` defaults to `pause` beside the liveness path."
+  description = "Set this for a DBOS application that has adopted Kesita. It has one login, so `database.worker` may also be `migration.owner`, and the migration runs `kesita adopt` for the AppName `application` (by default `service`). `schemas` and `tables` matter only to an image of an earlier release, which puts a trigger on each of those tables. The application must listen on `port`, read its URL from `database_url_variable`, and serve `Runtime.Health` and the metrics at these paths. `health.pause` defaults to `pause` beside the liveness path."
   type = object({
     application           = optional(string)
     port                  = optional(number, 8080)

@@ -16,6 +16,7 @@ func (p plainDatabase) asEarlierRelease(t *testing.T) {
 	t.Helper()
 	p.exec(t, `update workflow_coordination.application set adoption = adoption - 'sessions_only';
 		select workflow_coordination.guard_table('workflow_coordination.gate'), workflow_coordination.install_journal_guards(),
+		       workflow_coordination.guard_table('dbos.transaction_completion'),
 		       workflow_coordination.guard_table(c.oid) or workflow_coordination.add_portable_guard(c.oid)
 		  from pg_class c where c.relnamespace = 'public'::regnamespace and c.relkind = 'r'`)
 }
