@@ -95,6 +95,9 @@ const (
 	// FruitlessPause is the least pause when runs keep ending and the polls that follow claim
 	// nothing.
 	FruitlessPause = 20 * time.Millisecond
+	// QuickSearch is how long the server may take to find a queue's next workflows before the
+	// polls are spaced out.
+	QuickSearch = time.Millisecond
 	// FullQueuePause is the least pause before new work makes a worker poll a queue that it has
 	// just found full. It is also the pause of a queue that has long been at its worker's limit.
 	FullQueuePause = 100 * time.Millisecond

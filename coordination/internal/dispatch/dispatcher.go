@@ -62,6 +62,10 @@ type session struct {
 	claims         []string
 	// ending says that the transaction records the outcome of a workflow.
 	ending bool
+	// sent is when the poll's current statement was sent. trip is how long its BEGIN took, and search how much longer than that it took
+	// to count and to choose.
+	sent         time.Time
+	trip, search time.Duration
 }
 
 const sessionKey = "kesita.dispatch"
@@ -191,6 +195,9 @@ func (d *Dispatcher) TraceQueryStart(ctx context.Context, conn *pgx.Conn, q pgx.
 		}
 		s.counted, s.chose = s.counted || s.statement == undocumented.Count, s.chose || s.statement == undocumented.Choose
 	}
+	if s.runner != nil {
+		s.sent = time.Now()
+	}
 	return ctx
 }
 
@@ -227,6 +234,7 @@ func (d *Dispatcher) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, q pgx.Tr
 	if s.runner == nil {
 		return
 	}
+	s.noteTime()
 	s.note(q, over)
 	if over && q.Err == nil && s.counted && !s.chose && s.runner.round.unvisited > 0 {
 		s.runner.noteLimit(ctx, conn.PgConn())
@@ -246,6 +254,19 @@ func (r *runner) noteLimit(ctx context.Context, conn *pgconn.PgConn) {
 		r.round.full = result.Err == nil && string(result.Rows[0][0]) == "t"
 	}
 	r.round.limited++
+}
+
+// noteTime measures the poll's search. A poll that found the queue full has searched less, and says nothing about the next one.
+func (s *session) noteTime() {
+	took := time.Since(s.sent)
+	switch {
+	case s.trip == 0:
+		s.trip = took
+	case s.statement == undocumented.Count:
+		s.search += took - s.trip
+	case s.statement == undocumented.Choose:
+		s.runner.round.search = max(s.search+took-s.trip, 1)
+	}
 }
 
 // note adds the result of one statement of a poll to the runner's round.

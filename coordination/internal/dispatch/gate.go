@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -31,6 +32,8 @@ type round struct {
 	urgent bool
 	// miscounted says that the SDK may have left a run out when it counted them for this poll.
 	miscounted bool
+	// search is how long the server took to count and choose workflows, in the round's last transaction.
+	search time.Duration
 }
 
 // partitioned reports whether the poll has listed partitions. The result for one of them says nothing about the whole queue.
@@ -48,6 +51,8 @@ type gate struct {
 	// fruitless counts the polls in a row that claimed nothing.
 	fruitless    int
 	wasContended bool
+	// searches are those of the last rounds that chose workflows. The shortest is taken, because any one can be slowed by other load.
+	searches [4]time.Duration
 
 	mu     sync.Mutex
 	wanted [2]bool // by reason
@@ -100,6 +105,10 @@ func (g *gate) learn(last round) {
 		g.followUp = min(growth*g.followUp, g.interval)
 	}
 	g.wasContended = last.contended
+	if last.search > 0 {
+		copy(g.searches[1:], g.searches[:])
+		g.searches[0] = last.search
+	}
 	if g.fruitless++; last.claimed {
 		g.fruitless = 0
 	}
@@ -107,7 +116,7 @@ func (g *gate) learn(last round) {
 
 // pause is how long after the last poll, which took this long, the next one should begin.
 func (g *gate) pause(last round, took time.Duration) time.Duration {
-	const patience, fewPartitions = 3, 8
+	const patience, fewPartitions, rest = 3, 8, 30
 	g.mu.Lock()
 	wanted := g.wanted
 	g.mu.Unlock()
@@ -129,5 +138,7 @@ func (g *gate) pause(last round, took time.Duration) time.Duration {
 	if last.partitions > fewPartitions { // a poll is one transaction for each, which must not keep a connection busy all the time
 		pause = max(pause, took)
 	}
+	// While a dump or a report holds a snapshot, each poll passes the dead rows of all workflows since then. Fewer polls claim more each.
+	pause = max(pause, rest*(slices.Min(g.searches[:])-timing.QuickSearch))
 	return min(pause, g.interval)
 }

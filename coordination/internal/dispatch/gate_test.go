@@ -77,6 +77,23 @@ func TestGateRestsAsLongAsAPollOfManyPartitionsTook(t *testing.T) {
 	})
 }
 
+func TestGateRestsWhileEverySearchIsSlow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGate(time.Second)
+		after := func(search time.Duration) time.Duration { return held(t, g, round{claimed: true, search: search}, announced, freed) }
+		for range 3 {
+			require.Zero(t, after(9*time.Millisecond), "a few slow searches may be due to other load")
+		}
+		require.Equal(t, 240*time.Millisecond, after(9*time.Millisecond))
+		require.Equal(t, 240*time.Millisecond, after(0), "a poll of a full queue changes nothing")
+		require.Zero(t, after(timing.QuickSearch/2), "the snapshot has ended")
+		for range 3 {
+			after(time.Second)
+		}
+		require.Equal(t, time.Second, after(time.Second), "never longer than plain DBOS waits")
+	})
+}
+
 func TestGateOpensInTheMiddleOfAPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGate(time.Second)
