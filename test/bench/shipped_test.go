@@ -172,25 +172,28 @@ func BenchmarkPlain(b *testing.B) {
 		arm    // the one that uses NewContext
 		rounds int
 	}{
-		{arm{name: "`RunWorkflow`", feed: "direct"}, 3},
-		{arm{name: "`RunWorkflow`, in an adopted database", feed: "direct", adopted: true}, 1},
-		{arm{name: "`RunWorkflow`, 1 ms away", feed: "direct", delay: distance}, 1},
-		{arm{name: "a queue that is polled every 5 ms", feed: "polled"}, 2},
+		{arm{name: "`RunWorkflow`", feed: "direct", adopted: true}, 5},
+		{arm{name: "`RunWorkflow`, 1 ms away", feed: "direct", adopted: true, delay: distance}, 1},
+		{arm{name: "a queue that is polled every 5 ms", feed: "polled", adopted: true}, 3},
+		{arm{name: "`RunWorkflow`, in a database of `migrate`", feed: "direct"}, 1},
 	} {
 		fenced, unfenced := c.arm, bare(program)
 		fenced.kind, fenced.program = "plain", program
 		unfenced.feed, unfenced.delay = c.feed, c.delay
-		var connections [2]samples
+		var connections, inServer, inWorker [2]samples
 		rates := interleave(c.rounds, 2, func(i int) float64 {
 			a := []arm{unfenced, fenced}[i]
 			measured := open(b, server, a).drain(b, backlogFor(a, 40), 2, 40)
 			connections[i] = append(connections[i], measured.connections)
+			inServer[i], inWorker[i] = append(inServer[i], measured.server), append(inWorker[i], measured.worker)
 			return measured.warm
 		})
-		rows = append(rows, fmt.Sprintf("%s | %d | %.0f | %.0f | %.2f | %.0f | %.0f", c.name, c.rounds,
-			rates[0].median(), rates[1].median(), rates[1].over(rates[0]).median(), connections[0].median(), connections[1].median()))
+		rows = append(rows, fmt.Sprintf("%s | %d | %.0f | %.0f | %.2f | %.2f | %.2f | %+.0f", c.name, c.rounds,
+			rates[0].median(), rates[1].median(), rates[1].over(rates[0]).median(), inServer[1].over(inServer[0]).median(),
+			inWorker[1].over(inWorker[0]).median(), connections[1].median()-connections[0].median()))
 	}
-	publish(b, "plain", "workflows come from | rounds | a second on bare DBOS | with `NewContext` | ratio | a worker's connections on bare DBOS | with `NewContext`", rows...)
+	publish(b, "plain", "workflows come from | rounds | a second on bare DBOS | with `NewContext` | ratio | "+
+		"the server's time for each, times bare DBOS | the worker's | further connections of a worker", rows...)
 }
 
 func BenchmarkWorkers(b *testing.B) {

@@ -132,8 +132,23 @@ func (s *site) inTurn(t testing.TB, workflow string, size, warmUp, count int) (a
 
 // throughput is workflows a second. cold is measured one second after new workers have begun. warm is measured when they have finished some
 // hundred workflows each, because until then PostgreSQL spends much of its time on new sessions, their caches and their plans.
-// connections is the average of the workers at the end.
-type throughput struct{ cold, warm, connections float64 }
+// connections is the average of the workers at the end. server and worker are the seconds of processor time that one workflow cost the
+// workers' sessions and the workers themselves.
+type throughput struct{ cold, warm, connections, server, worker float64 }
+
+// meter returns a function that tells how many seconds of processor time the processes have used since. One that has ended counts as idle.
+func meter(t testing.TB, pids []string) func() float64 {
+	before := map[string]float64{}
+	for _, pid := range pids {
+		before[pid] = processorTime(t, pid)
+	}
+	return func() (used float64) {
+		for pid, then := range before {
+			used += max(0, processorTime(t, pid)-then)
+		}
+		return used
+	}
+}
 
 // drain measures how fast new workers finish a backlog. Workers that start their own workflows need none.
 func (s *site) drain(t testing.TB, backlog, workers, concurrency int) throughput {
@@ -150,12 +165,18 @@ func (s *site) drain(t testing.TB, backlog, workers, concurrency int) throughput
 		require.Less(t, time.Since(cold), 2*time.Minute, "%s: the workers do not warm up", s.name)
 		last(start / 4)
 	}
-	warm := time.Now()
+	var pids []string
+	for _, worker := range s.workers {
+		pids = append(pids, fmt.Sprint(worker.PID()))
+	}
+	server, worker, warm := meter(t, strings.Fields(s.admin.Text(t, ownSessions))), meter(t, pids), time.Now()
 	last(window)
+	inServer, inWorker := server(), worker()
 	rate := func(from time.Time) float64 {
 		return number(t, s.admin, finished, from, from.Add(window)) / window.Seconds()
 	}
 	r := throughput{cold: rate(cold), warm: rate(warm), connections: float64(len(strings.Fields(s.admin.Text(t, ownSessions)))) / float64(workers)}
+	r.server, r.worker = inServer/window.Seconds()/r.warm, inWorker/window.Seconds()/r.warm
 	if s.feed != "direct" {
 		require.Less(t, number(t, s.admin, finished, time.Time{}, warm.Add(window)), float64(backlog), "%s: the backlog was too small for this machine", s.name)
 	}

@@ -114,8 +114,8 @@ func TestPlainWorkflow_WritesThroughTheFenceOfAnAdoptedDatabase(t *testing.T) {
 	require.Equal(t, 42, amount)
 	o, executor := harness.Watch(t, d), coordination.RuntimeOf(sdk).ExecutorID().String()
 	require.Equal(t, "42", o.Text(t, `select sum(amount) from invoice where writer = $1`, executor))
-	require.Equal(t, "1", o.Text(t, `select count(*) from pg_trigger where tgrelid = 'invoice'::regclass and tgname = 'workflow_lease_guard'`),
-		"the adoption has guarded the table")
+	require.Equal(t, "0", o.Text(t, `select count(*) from pg_trigger where tgrelid = 'invoice'::regclass`), "the adoption has left the table alone")
+	require.Equal(t, "true", o.Text(t, `select count(*) > 0 from workflow_coordination.admitted_sessions($1)`, executor))
 }
 
 // invoicing returns a workflow of the SDK's own API, which stores the amount of an order and returns it.
