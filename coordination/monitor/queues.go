@@ -22,6 +22,8 @@ type Queues struct {
 	*loop.Loop
 	config Config
 	waits  map[string]wait
+	// claims has, for each queue, how many of its polls had claimed work at the last check.
+	claims map[string]int64
 	// unserved reports the waits to the observer. The process may end too quickly for a scrape to
 	// see the verdict, but a scrape does see the wait that leads to it.
 	unserved ongoing
@@ -36,7 +38,7 @@ type wait struct {
 
 // NewQueues returns a Queues. Call Start to run it.
 func NewQueues(config Config) *Queues {
-	q := &Queues{config: config, waits: map[string]wait{}, unserved: ongoing{activity: event.UnservedQueue, attribute: "queue"}}
+	q := &Queues{config: config, waits: map[string]wait{}, claims: map[string]int64{}, unserved: ongoing{activity: event.UnservedQueue, attribute: "queue"}}
 	q.Loop = loop.New(loop.Spread(config.Timing.Monitor), loop.Lasting(config.Log, "queue monitor", config.Timing.Blind(), q.RunOnce))
 	return q
 }
@@ -48,9 +50,11 @@ func (q *Queues) RunOnce(ctx context.Context) error {
 	served := slices.Sorted(maps.Keys(c.Limits))
 	if c.Served != nil {
 		served = c.Served()
-		maps.DeleteFunc(q.waits, func(name string, _ wait) bool { return name != journal.InternalQueue && !slices.Contains(served, name) })
+		gone := func(name string) bool { return name != journal.InternalQueue && !slices.Contains(served, name) }
+		maps.DeleteFunc(q.waits, func(name string, _ wait) bool { return gone(name) })
+		maps.DeleteFunc(q.claims, func(name string, _ int64) bool { return gone(name) })
 	}
-	observations, err := c.Journal.Observe(ctx, append(served, journal.InternalQueue), c.Host.Running())
+	observations, err := c.Journal.Observe(ctx, slices.DeleteFunc(append(served, journal.InternalQueue), q.hasClaimed), c.Host.Running())
 	began := time.Now()
 	for _, o := range observations {
 		q.check(ctx, o)
@@ -60,6 +64,16 @@ func (q *Queues) RunOnce(ctx context.Context) error {
 		c.Log.Warn(ctx, event.Coordination, event.ObservationFailed, event.Fault(err))
 	}
 	return err
+}
+
+// hasClaimed reports whether this process has claimed from a queue since the last check. The database need not be
+// asked about such a queue, which costs as much as a poll.
+func (q *Queues) hasClaimed(queue string) bool {
+	before, claims := q.claims[queue], q.config.Polls(queue)[journal.PollServed]
+	if q.claims[queue] = claims; claims > before {
+		delete(q.waits, queue)
+	}
+	return claims > before
 }
 
 // waitingSince returns the queues whose wait began before the given time.
