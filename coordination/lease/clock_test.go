@@ -10,7 +10,8 @@ import (
 )
 
 // No clock but the database's decides about a lease. A worker hands over no moment but the end of a wait and the tick of a schedule,
-// which touch no lease, and the columns that hold moments can be written by nobody but these functions.
+// which touch no lease, and the start of a session, which only identifies that session. The columns that hold moments can be written by
+// nobody but these functions.
 func TestNoWorkerCanTellTheDatabaseWhatTimeItIs(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
@@ -24,7 +25,8 @@ func TestNoWorkerCanTellTheDatabaseWhatTimeItIs(t *testing.T) {
 	}
 	const functions = `select p.oid::regprocedure::text from pg_proc p where p.pronamespace = 'workflow_coordination'::regnamespace`
 	require.Greater(t, len(list(functions)), 20)
-	const withMoment = functions + ` and p.proargtypes::oid[] && array['timestamptz', 'timestamp', 'date', 'time', 'timetz']::regtype[]::oid[]`
+	const withMoment = functions + ` and p.proargtypes::oid[] && array['timestamptz', 'timestamp', 'date', 'time', 'timetz']::regtype[]::oid[]
+		and p.proname not in ('admit_session', 'record_session')`
 	require.Empty(t, list(withMoment+` and p.proname not in ('suspend_workflow', 'pass_schedule', 'pass_named_schedule')`))
 	require.Empty(t, list(withMoment+` and p.prosrc ~ 'workflow_coordination\.executor|expires_at'`))
 	require.Greater(t, len(list(`select attname::text from pg_attribute where attrelid = 'workflow_coordination.executor'::regclass and atttypid = 'timestamptz'::regtype`)), 3)

@@ -33,8 +33,10 @@ end
 $$;
 
 -- The adoption of schema version 7 names these two. When they decline, it adds the ordinary guard.
-create or replace function workflow_coordination.takes_portable_guard(p_table regclass) returns boolean language sql as $$ select false $$;
-create or replace function workflow_coordination.add_portable_guard(p_table regclass) returns boolean language sql as $$ select false $$;
+create or replace function workflow_coordination.takes_portable_guard(p_table regclass) returns boolean
+language sql set search_path = pg_catalog, pg_temp as $$ select false $$;
+create or replace function workflow_coordination.add_portable_guard(p_table regclass) returns boolean
+language sql set search_path = pg_catalog, pg_temp as $$ select false $$;
 
 -- Portable triggers were copied from this one. In an adopted database, dropping it would wait for every open
 -- write, so it goes with the other triggers there.
