@@ -17,6 +17,7 @@ import (
 	"github.com/kesita/platform/coordination/internal/runfence"
 	"github.com/kesita/platform/coordination/internal/timers"
 	"github.com/kesita/platform/coordination/internal/undocumented"
+	"github.com/kesita/platform/coordination/internal/unguarded"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/loop"
@@ -90,7 +91,10 @@ func (r *Runtime) checkDatabase(ctx context.Context) error {
 	if _, err := journal.InstallGuards(ctx, r.control); err != nil {
 		return err
 	}
-	return lease.VerifyGuards(ctx, r.control)
+	if err := lease.VerifyGuards(ctx, r.control); err != nil || r.adoptedDatabase {
+		return err
+	}
+	return unguarded.GuardOrReport(ctx, r.control, r.log)
 }
 
 func (r *Runtime) checkSchema(ctx context.Context) error {

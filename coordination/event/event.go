@@ -80,6 +80,8 @@ const (
 	Ready             Reason = "ready"
 	NotReady          Reason = "not_ready"
 	HealthUnserved    Reason = "health_unserved"
+	TableUnguarded    Reason = "table_unguarded"
+	MultixactMembers  Reason = "multixact_members"
 	CannotEndSessions Reason = "cannot_end_sessions"
 	NeedsSignalRight  Reason = "needs_pg_signal_backend"
 	VariableSuspect   Reason = "variable_suspect"
@@ -118,11 +120,6 @@ const (
 	SchedulesCollide  Reason = "schedules_collide"
 	RetentionFailed   Reason = "retention_failed"
 )
-
-// TableUnguarded was the reason of a warning about the tables of an adopted database.
-//
-// Deprecated: No worker logs it, because the fence of such a database covers every table.
-const TableUnguarded Reason = "table_unguarded"
 
 // Log writes lines for one executor.
 type Log struct {

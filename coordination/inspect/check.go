@@ -12,7 +12,7 @@ const (
 	// GuardFunction checks that the fence's functions are those that the migration installed.
 	GuardFunction Check = "guard_function"
 	// UnguardedTable checks that every table, partition and foreign table that a worker may write
-	// has a complete guard.
+	// has a complete guard, or is exempt.
 	UnguardedTable Check = "unguarded_table"
 	// WorkerRights checks that worker logins own nothing, and cannot change any part of the fence.
 	WorkerRights Check = "worker_rights"
@@ -72,6 +72,9 @@ const (
 	// MultixactAge checks that vacuum keeps up with the multixacts that the fence's row locks
 	// create.
 	MultixactAge Check = "multixact_age"
+	// MultixactMembers checks that those multixacts leave room in the server's space for their
+	// members.
+	MultixactMembers Check = "multixact_members"
 )
 
 // check is one row of the table of checks.
@@ -123,6 +126,7 @@ func checks() []check {
 		{AbandonedQueue, true, "no abandoned private queues", "a live peer's next scan removes it, so start a worker if there is none; if the executor is unknown, delete queue {} as the owner"},
 		{RetentionBehind, true, "old finished workflows are deleted in time", "a running worker of {} catches up automatically; if the age keeps growing, look for retention_failed in the workers' log"},
 		{MultixactAge, true, "vacuum keeps up with the multixacts of row locks", "as the owner of the database: vacuum (freeze); if the age of {} stays, an old transaction, a prepared one or a replication slot is holding vacuum back, and must be ended"},
+		{MultixactMembers, true, "the multixacts of row locks use less than half of their space", "as an administrator: end old transactions, prepared ones and unused replication slots, then run vacuum (freeze) in each database, first in {}; see docs/runbooks/work_stuck.md"},
 		{LegacyRights, false, "API and reader have only the rights that migrations allow them", "when no program built for the first release uses these logins (docs/upgrade-first-release.md): kesita migrate --revoke-legacy-rights"},
 	}
 }

@@ -6,7 +6,6 @@ import (
 	_ "embed" // the queries
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -73,8 +72,8 @@ type Report struct {
 	Proof       Proof     `json:"proof"`
 	// Findings are in the order of the checks, and each check has at least one.
 	Findings []Finding `json:"findings"`
-	// Advice says what separate logins would add, and what dumps and subscribers need. It is set
-	// only for an adopted database, and is not a finding.
+	// Advice is not a finding. For an adopted database, it says what separate logins would add, and
+	// what dumps and subscribers need. For any other, it lists the tables that are exempt from the fence.
 	Advice string `json:"advice,omitempty"`
 }
 
@@ -154,6 +153,8 @@ type examination struct {
 	proof    Proof
 	findings []Finding
 	advice   string
+	// unfenced are the tables that may lack the guard, which the test of the fence leaves out.
+	unfenced []string
 }
 
 // runReadOnlyChecks runs every check except the test of the fence.
@@ -259,10 +260,14 @@ func (e *examination) symptoms(ctx context.Context, tx pgx.Tx, c check, bounds j
 		e.add(Finding{Check: c.id, Severity: Severity(s.Severity), Object: s.Object, Count: s.Count, AgeMS: max(0, s.AgeMS), Detail: s.Detail})
 	}
 	if len(list) > 0 && list[0].Total > int64(len(list)) {
-		more := list[0].Total - int64(len(list))
-		e.add(Finding{Check: c.id, Severity: Severity(list[0].Severity), Object: More, Count: more, Detail: fmt.Sprintf("and %d more like these", more), Remedy: "the same as for the findings above"})
+		e.addMore(c.id, Severity(list[0].Severity), list[0].Total-int64(len(list)))
 	}
 	return nil
+}
+
+// addMore adds the finding that stands for those beyond maxFindings.
+func (e *examination) addMore(id Check, severity Severity, more int64) {
+	e.add(Finding{Check: id, Severity: severity, Object: More, Count: more, Detail: fmt.Sprintf("and %d more like these", more), Remedy: "the same as for the findings above"})
 }
 
 // failures adds one finding for each workflow name, with the first workflow that failed as its
@@ -292,27 +297,6 @@ func (e *examination) retention(ctx context.Context, tx pgx.Tx) error {
 			Detail: fmt.Sprintf("finished workflows that are past the retention period of %s: at least %d", lag.Period, lag.Workflows),
 		})
 	}
-	return err
-}
-
-// readFaults adds a finding for each hole in the fence that the SQL function faults() reports.
-func (e *examination) readFaults(ctx context.Context, tx pgx.Tx) error {
-	rows, err := tx.Query(ctx, queries.Get("faults"))
-	if err != nil {
-		return err
-	}
-	var kind, object, detail string
-	_, err = pgx.ForEachRow(rows, []any{&kind, &object, &detail}, func() error {
-		f := Finding{Check: WorkerRights, Severity: Error, Object: object, Detail: strings.ReplaceAll(kind, "_", " ") + ": " + detail}
-		switch kind {
-		case string(UnguardedTable), string(PreparedTransaction):
-			f.Check = Check(kind)
-		case "worker_missing":
-			f.Severity, f.Remedy = Warning, "none: if a login of this name is created again, it is fenced again"
-		}
-		e.add(f)
-		return nil
-	})
 	return err
 }
 

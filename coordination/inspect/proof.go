@@ -137,6 +137,9 @@ func (e *examination) proveAt(ctx context.Context, workerURL string, level pgx.T
 		return err
 	}
 	defer func() { _ = tx.Rollback(context.WithoutCancel(ctx)) }() // closing the session also rolls back
+	if _, err := tx.Exec(ctx, queries.Get("leave_out"), e.unfenced); err != nil {
+		return err
+	}
 	p := trial{ctx: ctx, tx: tx, application: e.target.application, tables: map[string]bool{}, failures: failures, level: level}
 	if err := p.run(); err != nil {
 		return err

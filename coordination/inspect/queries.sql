@@ -32,6 +32,10 @@ select array(select distinct quote_ident(p.pubname) from pg_publication_tables p
 -- What the server knows about the worker's session.
 select session_login::text, is_worker, executor_id from workflow_coordination.identity()
 
+-- name: leave_out
+-- The tables that try_writes skips.
+select set_config('kesita.unfenced', coalesce($1::text[], '{}')::text, true)
+
 -- name: try_writes
 -- Tries every kind of write on every table that this login may write, and stores the outcomes in a
 -- setting, from which the query "answers" reads them.
@@ -42,12 +46,13 @@ select session_login::text, is_worker, executor_id from workflow_coordination.id
 do $$
 declare
     attempt record;
-    answers jsonb := '[]';
+    answers jsonb[] := '{}';
 begin
     for attempt in
         with place as (
             select c.oid, c.oid::regclass::text as name from pg_class c join pg_namespace n on n.oid = c.relnamespace
              where c.relkind in ('r', 'p', 'f') and n.nspname not like 'pg\_%' and n.nspname not in ('information_schema', 'workflow_coordination')
+               and has_schema_privilege(n.oid, 'USAGE') and format('%I.%I', n.nspname, c.relname) <> all (current_setting('kesita.unfenced')::text[])
         ), field as (
             select p.oid, p.name, a.attnum, quote_ident(a.attname) as field, format_type(a.atttypid, a.atttypmod) as type,
                    a.attgenerated = '' and a.attidentity <> 'a' as free
@@ -67,10 +72,10 @@ begin
             execute attempt.statement;
             raise sqlstate 'KF000';
         exception when others then
-            answers := answers || jsonb_build_object('table', attempt.name, 'kind', attempt.write, 'code', sqlstate, 'message', sqlerrm);
+            answers := array_append(answers, jsonb_build_object('table', attempt.name, 'kind', attempt.write, 'code', sqlstate, 'message', sqlerrm));
         end;
     end loop;
-    perform set_config('kesita.answers', answers::text, true);
+    perform set_config('kesita.answers', to_jsonb(answers)::text, true);
 end
 $$
 

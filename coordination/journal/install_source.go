@@ -86,6 +86,9 @@ var pauseSQL string
 //go:embed sql/inspect_step_reports.sql
 var stepReportsSQL string
 
+//go:embed sql/inspect_multixacts.sql
+var multixactsSQL string
+
 //go:embed sql/install_before_upgrade.sql
 var beforeUpgradeSQL string
 
@@ -96,6 +99,6 @@ func Source() []string {
 		beforeUpgradeSQL, catalogSQL, clientSQL, sdkWorkflowsSQL, checkpointSQL, waitSQL, sdkCallsSQL, replaySQL, mergedSQL, declarationSQL, versionSQL, scheduleSQL,
 		queuesSQL, wakeSQL, waitingClaimsSQL, verdictSQL, takeoverSQL, earlySQL, misfitsSQL, setAsideSQL, straysSQL, quarantineSQL, recordsSQL, retentionSQL,
 		executorsSQL, cancelSQL, retrySQL, prioritySQL, pauseSQL, handoverSQL, stopSQL, moveSQL, stepReportsSQL, serviceSQL,
-		reasonsSQL, forkSQL, upgradeSQL,
+		reasonsSQL, multixactsSQL, forkSQL, upgradeSQL,
 	}
 }

@@ -62,10 +62,16 @@ func tableHoles() []hole {
 			`create function shop.guard_write() returns trigger language plpgsql as 'begin return null; end'`,
 			replace + `insert or update or delete or truncate on shop.orders for each statement execute function shop.guard_write()`, always,
 		}, append(whole, `drop function shop.guard_write()`)},
-		{"NewPartition", "unguarded_table", "shop.ledger_2", []string{
-			`create table shop.ledger_2 partition of shop.ledger for values in ('2')`, `grant insert on shop.ledger_2 to W`,
-		}, []string{`drop table shop.ledger_2`}},
-		{"AttachedPartition", "unguarded_table", "shop.bare", []string{bare, `alter table shop.ledger attach partition shop.bare for values in ('3')`, `grant insert on shop.bare to W`}, gone},
+		{"PartitionOfAnUnguardedTable", "unguarded_table", "shop.bare_1", []string{
+			bare + ` partition by list (id)`, `create table shop.bare_1 partition of shop.bare default`, `grant insert on shop.bare_1 to W`,
+		}, gone},
+		{"UnguardedParent", "unguarded_table", "shop.bare", []string{
+			bare + ` partition by list (id)`, `alter table shop.bare attach partition shop.ledger default`, `grant insert on shop.bare to W`,
+		}, append([]string{`alter table shop.bare detach partition shop.ledger`}, gone...)},
+		{"PublicTableOfAnotherOwnerInTheServicesSchema", "unguarded_table", "shop.bare", []string{`admin: ` + bare, `admin: grant insert on shop.bare to public`}, gone},
+		{"PublicTableThatIsAlsoGrantedToTheWorker", "unguarded_table", "net.queue", []string{
+			`admin: create schema net; create table net.queue (); grant usage on schema net to public; grant insert on net.queue to public, W`,
+		}, []string{`admin: drop schema net cascade`}},
 	}
 }
 

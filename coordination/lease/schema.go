@@ -18,6 +18,9 @@ var sessionsSQL string
 //go:embed sql/fence.sql
 var fenceSQL string
 
+//go:embed sql/unguarded.sql
+var unguardedSQL string
+
 //go:embed sql/lease.sql
 var leaseSQL string
 
@@ -30,5 +33,5 @@ var queries sqlfile.Queries
 // Source returns the SQL that defines the coordination schema's tables, the fence and the lease
 // functions, in the order in which it must be executed. journal.Build installs it.
 func Source() []string {
-	return []string{tablesSQL, earlierGuardsSQL, fenceSQL, sessionsSQL, leaseSQL, silenceSQL}
+	return []string{tablesSQL, earlierGuardsSQL, fenceSQL, unguardedSQL, sessionsSQL, leaseSQL, silenceSQL}
 }

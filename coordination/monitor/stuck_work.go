@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 
@@ -13,8 +14,9 @@ import (
 const stuckLimit = 10
 
 // StuckWork checks every Timing.Summary for work that no worker can continue, or that has waited
-// for timing.LongWait. It logs only what two consecutive checks have found, because a single check
-// may coincide with a deployment or a takeover. It changes nothing.
+// for timing.LongWait, and for a server that is running out of multixact members. It logs only what
+// two consecutive checks have found, because a single check may coincide with a deployment or a
+// takeover. It changes nothing.
 type StuckWork struct {
 	*loop.Loop
 	config Config
@@ -31,6 +33,8 @@ type stuckKind struct {
 	reason event.Reason
 	// field is the name of the log attribute that holds the object.
 	field string
+	// unit is the name of the log attribute that holds the count. The default is "workflows".
+	unit string
 	// errorsOnly ignores the query's warnings, which are not overdue yet.
 	errorsOnly bool
 	// heals means that the problem resolves itself, or that another kind reports why it does not.
@@ -48,6 +52,7 @@ func stuckKinds() []stuckKind {
 		{query: "foreign_owner", reason: event.OwnerUnregistered, field: "owner"},
 		{query: "orphaned_pending", reason: event.TakeoverOverdue, field: "lost_executor_id", errorsOnly: true},
 		{query: "unendable_session", reason: event.NeedsSignalRight, field: "lost_executor_id", errorsOnly: true},
+		{query: "multixact_members", reason: event.MultixactMembers, field: "database", unit: "members", errorsOnly: true, repeat: true},
 		{query: "empty_workflow_id", reason: event.WithoutID, field: "workflow_id"},
 		{query: "blocked_queue", reason: event.QueueBlocked, field: "queue", heals: true},
 		{query: "long_wait", reason: event.QueueBacklog, field: "queue", heals: true, repeat: true},
@@ -89,7 +94,7 @@ func (w *StuckWork) RunOnce(ctx context.Context) error {
 			if w.found[object] && (k.repeat || !w.reported[object]) {
 				reported[object] = true
 				log(ctx, event.Recovery, k.reason, slog.String(k.field, s.Object),
-					slog.Int64("workflows", s.Count), slog.Int64("waiting_ms", s.AgeMS))
+					slog.Int64(cmp.Or(k.unit, "workflows"), s.Count), slog.Int64("waiting_ms", s.AgeMS))
 			}
 		}
 	}

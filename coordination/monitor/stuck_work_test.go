@@ -131,3 +131,16 @@ func TestWorkOfAVersionThatNobodyRunsIsFoundInTheJournal(t *testing.T) {
 	require.Equal(t, 2, strings.Count(out.String(), `"reason":"owner_unregistered"`))
 	require.Equal(t, before, journaltest.Read(t, owner, "old"))
 }
+
+func TestStuckWork_LogsMultixactMembersForAsLongAsTheyAreCritical(t *testing.T) {
+	t.Parallel()
+	members := func(severity string) found {
+		return found{"multixact_members": {{Object: "shop", Severity: severity, Count: 3_300_000_000}}}
+	}
+	var out bytes.Buffer
+	f := stuckWork(&looks{answers: []found{members("warning"), members("warning"), members("error"), members("error"), members("error"), {}}}, &out)
+	for _, want := range []int{0, 0, 0, 1, 2, 2} {
+		require.NoError(t, f.RunOnce(t.Context()))
+		require.Equal(t, want, strings.Count(out.String(), `"reason":"multixact_members","database":"shop","members":3300000000`), out.String())
+	}
+}

@@ -62,7 +62,28 @@ func (m *migration) run(ctx context.Context) error {
 		}
 		err = yielding(ctx, func() error { return m.commitNext(ctx) })
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return m.guardPartitions(ctx)
+}
+
+// guardPartitions guards the partitions that did not fit into the batch of the last commit, and grants the rights on them. Each batch
+// is a transaction, so that writers wait only briefly.
+func (m *migration) guardPartitions(ctx context.Context) error {
+	for batch := 0; ; batch++ {
+		var added int
+		switch err := m.conn.QueryRow(ctx, queries.Get("guard_partitions")).Scan(&added); {
+		case err != nil:
+			return fmt.Errorf("guard partitions: %w", err)
+		case added == 0 && batch == 0:
+			return nil
+		case added == 0:
+			return yielding(ctx, func() error {
+				return pgx.BeginFunc(ctx, m.conn, func(tx pgx.Tx) error { return m.finish(ctx, tx) })
+			})
+		}
+	}
 }
 
 // yielding runs a part of the migration, and again when it could not have a lock. A statement that waits for a table which a long

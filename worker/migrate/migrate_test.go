@@ -183,18 +183,10 @@ func TestAMigrationThatForgetsTheGuardIsRefusedUntilItIsPutRight(t *testing.T) {
 			`create table shop.refund (id text primary key);`,
 			"shop.refund", `select workflow_coordination.guard_table('shop.refund');`,
 		},
-		"NewPartition": {
+		"NewPartitionedTable": {
 			`create table shop.ledger (id text) partition by hash (id);
-			 select workflow_coordination.guard_table('shop.ledger');
 			 create table shop.ledger_0 partition of shop.ledger for values with (modulus 1, remainder 0);`,
-			"shop.ledger_0", `select workflow_coordination.guard_table('shop.ledger_0');`,
-		},
-		"AttachedPartition": {
-			`create table shop.ledger (id text) partition by hash (id);
-			 select workflow_coordination.guard_table('shop.ledger');
-			 create table shop.loose (id text);
-			 alter table shop.ledger attach partition shop.loose for values with (modulus 1, remainder 0);`,
-			"shop.loose", `select workflow_coordination.guard_table('shop.loose');`,
+			"shop.ledger_0", `select workflow_coordination.guard_table('shop.ledger');`,
 		},
 		"GuardTakenAway": {
 			`drop trigger workflow_lease_guard on shop.orders;`,

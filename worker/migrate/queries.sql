@@ -112,6 +112,9 @@ select not exists (select from pg_namespace where nspname = $1)
 -- name: end_legacy_rights
 update workflow_coordination.application set legacy_rights = false where legacy_rights
 
+-- name: guard_partitions
+select workflow_coordination.guard_partitions()
+
 -- name: bound_waits
 -- A file may have switched the limit off for a statement of its own.
 set local lock_timeout to default

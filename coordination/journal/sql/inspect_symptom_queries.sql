@@ -394,3 +394,14 @@ select case when o.age > l.failsafe then 'error' else 'warning' end as severity,
        'multixacts since its oldest one: ' || o.age || '; the server forces a vacuum above ' || l.forced as detail,
        count(*) over () as total
   from oldest o cross join limits l where o.age > l.forced limit @limit
+
+-- name: multixact_members
+-- A multixact has one member for each transaction that shares the lock, so concurrent writers can
+-- use up the members long before the IDs. This is a warning at half of the space, where the server
+-- forces vacuums, and an error at three quarters. The object is the database with the oldest
+-- multixact. Fewer than 100,000 multixacts cannot fill half of the space.
+select case when m.members > 0.75 * 2 ^ 32 then 'error' else 'warning' end as severity,
+       (select d.datname::text from pg_database d order by mxid_age(d.datminmxid) desc, 1 limit 1) as object, m.members as count, 0::bigint as age_ms,
+       format('about %s%% of the server''s space for multixact members is in use; when it is full, the writes of workers fail',
+              round(100 * m.members / 2 ^ 32)) as detail, 1::bigint as total
+  from workflow_coordination.multixact_members(100000) m (members) where m.members > 0.5 * 2 ^ 32

@@ -66,3 +66,20 @@ begin
     return added + workflow_coordination.install_claim_counter();
 end
 $$;
+
+-- exempt_table takes a table and its partitions out of the checks of the fence. It is meant for
+-- tables that are not the service's, such as an extension's. The table need not exist, so that one
+-- migration serves environments with and without it. A guard that it has stays in place.
+create or replace function workflow_coordination.exempt_table(p_table text) returns void
+language plpgsql set search_path = pg_catalog, pg_temp as $$
+declare
+    parts constant text[] := parse_ident(p_table);
+begin
+    if cardinality(parts) is distinct from 2 then
+        raise exception 'name the table as schema.table, not as %', quote_nullable(p_table) using errcode = 'invalid_name';
+    elsif parts[1] in ('dbos', 'workflow_coordination', 'workflow_migration') then
+        raise exception '% cannot be exempted: the schema belongs to the journal or to Kesita', p_table using errcode = 'invalid_parameter_value';
+    end if;
+    insert into workflow_coordination.exemption values (parts[1], parts[2]) on conflict do nothing;
+end
+$$;

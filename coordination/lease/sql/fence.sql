@@ -235,14 +235,22 @@ $$;
 -- view or a rule, or as any role that the login can assume. Privileges on a table count only
 -- together with USAGE on its schema.
 --
+-- Three kinds of table are reported, but stop no migration and no start:
+--   - exempt_table: see exempt_table().
+--   - open_partition: a partition of a guarded table. A job may add one at any time.
+--   - public_table: not the service's, and open to workers only because it is open to everybody. It
+--     belongs to an extension, or both it and its schema belong to another role. An administrator
+--     may enable an extension at any time, even before the first migration.
+--
 -- It does not detect a SECURITY DEFINER function that writes to a table on which no worker has a
 -- privilege.
 --
 -- JIT is off, because the planner's estimate grows with the server's roles. With a few hundred, it
 -- would spend seconds compiling a query that runs in milliseconds. It is PL/pgSQL so that the
--- console's session keeps the plan, which takes longer to make than to run.
+-- console's session keeps the plan, which takes longer to make than to run. Hash joins are on,
+-- because doctor switches them off, and there may be thousands of partitions.
 create or replace function workflow_coordination.faults() returns table (kind text, object text, detail text)
-language plpgsql stable security definer set search_path = pg_catalog, pg_temp set jit = off as $$
+language plpgsql stable security definer set search_path = pg_catalog, pg_temp set jit = off set enable_hashjoin = on as $$
 begin
     return query
     with recursive login as (
@@ -269,11 +277,19 @@ begin
           join pg_depend d on d.classid = 'pg_rewrite'::regclass and d.objid = w.oid and d.refclassid = 'pg_class'::regclass
           join pg_class c on c.oid = d.refobjid and c.relkind in ('r', 'p', 'f', 'v')
     ), relation as (
-        select c.oid, c.oid::regclass::text as name, c.relowner, n.nspname
-          from pg_class c join pg_namespace n on n.oid = c.relnamespace
+        select c.oid, c.oid::regclass::text as name, c.relowner, n.nspname,
+               case when not pg_has_role(c.relowner, 'USAGE') then ', and it belongs to ' || c.relowner::regrole else '' end as other_owner,
+               case when x.exempt then 'exempt_table'
+                    when not x.exempt then 'open_partition'
+                    when not (has_table_privilege('public', c.oid, 'DELETE, TRUNCATE, TRIGGER') or has_any_column_privilege('public', c.oid, 'INSERT, UPDATE'))
+                      or exists (select from aclexplode(c.relacl) a join persona p on p.oid = a.grantee where a.privilege_type <> 'SELECT') then null
+                    when not pg_has_role(c.relowner, 'USAGE') and not pg_has_role(n.nspowner, 'USAGE')
+                      or exists (select from pg_depend d where (d.classid, d.objid, d.deptype) = ('pg_class'::regclass, c.oid, 'e')) then 'public_table'
+               end as excuse
+          from pg_class c join pg_namespace n on n.oid = c.relnamespace left join workflow_coordination.excused_tables() x on x.relation = c.oid
          where c.relkind in ('r', 'p', 'f') and n.nspname not like 'pg\_%' and n.nspname <> 'information_schema'
     )
-    select 'unguarded_table', r.name, 'worker login ' || w.login || ' can write it without the lease guard'
+    select coalesce(r.excuse, 'unguarded_table'), r.name, 'worker login ' || w.login || ' can write it without the lease guard' || r.other_owner
       from relation r join reached w on w.oid = r.oid
      where r.nspname <> 'workflow_coordination' and not workflow_coordination.is_guarded(r.oid)
     union
@@ -281,7 +297,7 @@ begin
       from relation r join reached w on w.oid = r.oid
      where r.nspname = 'workflow_coordination'
     union
-    select 'trigger_privilege', r.name, 'worker login ' || p.login || ' could replace the guard'
+    select coalesce(r.excuse, 'trigger_privilege'), r.name, 'worker login ' || p.login || ' could replace the guard' || r.other_owner
       from relation r join ordinary p on has_table_privilege(p.oid, r.oid, 'TRIGGER') and has_schema_privilege(p.oid, r.nspname, 'USAGE')
     union
     select 'owned_by_worker', r.name, 'owned by ' || p.rolname || ', which worker login ' || p.login || ' is or may become'
@@ -322,9 +338,12 @@ declare
     remedies text;
 begin
     select string_agg(f.kind || ' ' || f.object || ' (' || f.detail || ')', '; ' order by f.kind, f.object),
-           string_agg(distinct case f.kind
+           string_agg(distinct case when f.detail like '%, and it belongs to %' then
+               format('if %1$s need not be fenced, run select workflow_coordination.exempt_table(%1$L) as the service''s owner, or in a migration'
+                   ' file if none has been applied yet, and otherwise have an administrator make the service''s owner its owner', f.object)
+           else case f.kind
                when 'unguarded_table' then 'call workflow_coordination.guard_table for the named tables in the migration that failed,'
-                   ' or in a new one: one that was applied is not read again'
+                   ' or in a new one: one that was applied is not read again; for a table that need not be fenced, call exempt_table instead'
                when 'lease_table_writable' then 'revoke the worker''s write privileges on the tables of workflow_coordination, and on views of them'
                when 'trigger_privilege' then format('run REVOKE TRIGGER ON %s FROM the worker''s login, its roles and PUBLIC', f.object)
                when 'owned_by_worker' then format('run ALTER TABLE %s OWNER TO the service''s owner', f.object)
@@ -333,9 +352,9 @@ begin
                when 'worker_privileged' then format('take SUPERUSER, REPLICATION and CREATEROLE from %I, and revoke its roles that have them', f.object)
                when 'worker_is_owner' then format('revoke the owner''s role from %I, or give the workers a login of their own', f.object)
                when 'prepared_transaction' then format('run ROLLBACK PREPARED %L', f.object)
-           end, '; ')
+           end end, '; ')
       into list, remedies
-      from workflow_coordination.faults() f where f.kind <> 'worker_missing';
+      from workflow_coordination.faults() f where f.kind not in ('worker_missing', 'exempt_table', 'open_partition', 'public_table');
     if list is not null then
         raise exception 'guards incomplete: %', list using errcode = 'KF007', hint = coalesce(remedies, '');
     end if;

@@ -117,6 +117,8 @@ func workflowCases() []testCase {
 		{rule: "version_stranded", name: "for a moment of a rollout", at: "2m", series: series{stranded: "_ 3 3 stale"}},
 		{rule: "work_stuck", name: "a takeover is overdue", at: "2m", series: series{stuck: always(1)}, fires: of("reason", "takeover_overdue", "subject", "c1")},
 		{rule: "work_stuck", name: "code hangs", at: "2m", series: series{hung: always(1)}, fires: of("reason", "standing_still", "subject", "order/7")},
+		{rule: "work_stuck", name: "multixact members run out", at: "2m", series: series{console("multixact_members", ""): always(3_300_000_000)}, fires: of("reason", "multixact_members")},
+		{rule: "work_stuck", name: "vacuums free multixact members", at: "5m", series: series{console("multixact_members", ""): always(2_300_000_000)}},
 		{rule: "work_stuck", name: "both have moved on", at: "5m", series: series{stuck: "1x4 stale", hung: "1x4 stale"}},
 	}
 }

@@ -118,6 +118,7 @@ func symptoms() map[inspect.Check]symptom {
 		inspect.CoordinationSchema:  by("The database is of another release"),
 		inspect.Catalog:             by("The journal is of another release"),
 		inspect.MultixactAge:        by("Vacuum falls behind"),
+		inspect.MultixactMembers:    by("The server is running out of multixact members"),
 		inspect.ExpiredExecutor:     by("Nobody revokes an expired lease", lost...),
 		inspect.UnendableSession:    by("A takeover lacks the right to end a session"),
 		inspect.OrphanedPending:     by("A takeover is overdue", lost...),

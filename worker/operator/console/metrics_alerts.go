@@ -3,7 +3,6 @@ package console
 import (
 	"strings"
 
-	logged "github.com/kesita/platform/coordination/event"
 	signal "github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/inspect"
 	"github.com/kesita/platform/coordination/journal"
@@ -75,13 +74,14 @@ func (all samples) addFindings(r Reading, application string) {
 	last := s.with("workflow_id", "").named("kesita_last_attempt_workflows", "Workflows that one more lost worker quarantines.")
 	stranded := s.with("version", "").named("kesita_stranded_workflows", "Unfinished workflows of a version that no worker runs, while other versions run.")
 	stuck := s.with("reason", "").and("subject", "").named("kesita_stuck_workflows", "Claimed workflows that no takeover moves.")
-	for _, none := range []series{last, stranded, stuck} {
+	members := s.named("kesita_multixact_members", "Estimated members of the server's multixacts, which has room for 2^32; 0 while less than half is in use.")
+	for _, none := range []series{last, stranded, stuck, members} {
 		all.add(none, 0)
 	}
 	// The reasons are those of the workers' log, which the runbook goes by.
 	reasons := map[inspect.Check]signal.Reason{
 		inspect.MissingRegistryRow: signal.OwnerUnregistered, inspect.ForeignOwner: signal.OwnerUnregistered,
-		inspect.OrphanedPending: signal.TakeoverOverdue, inspect.EmptyWorkflowID: signal.WithoutID, inspect.UnendableSession: logged.NeedsSignalRight,
+		inspect.OrphanedPending: signal.TakeoverOverdue, inspect.EmptyWorkflowID: signal.WithoutID, inspect.UnendableSession: signal.NeedsSignalRight,
 	}
 	for _, f := range r.Findings {
 		switch {
@@ -92,6 +92,8 @@ func (all samples) addFindings(r Reading, application string) {
 			all.add(last.with("workflow_id", subject(f.Object)), 1)
 		case f.Check == inspect.StrandedVersion:
 			all.add(stranded.with("version", subject(strings.TrimPrefix(f.Object, application+" "))), f.Count)
+		case f.Check == inspect.MultixactMembers:
+			all.add(members, f.Count)
 		case reasons[f.Check] != "" && f.Severity == inspect.Error:
 			all.add(stuck.with("reason", string(reasons[f.Check])).and("subject", subject(f.Object)), f.Count)
 		}
