@@ -100,7 +100,7 @@ func checks() []check {
 		{NoWorker, true, "a worker is alive, or none has been needed yet", startWorkers},
 		{Fence, false, "every write without a valid lease was refused, on every table", "stop the workers of this database until the guard is repaired: run the migration of this service, then run kesita doctor again"},
 		{GuardFunction, false, "the functions of the fence are those that the migration installed", "find out who changed {}, then run the migration again"},
-		{UnguardedTable, false, "every table that workers may write carries the guard", "call workflow_coordination.guard_table('{}') in a migration of the service, and run it; a journal table gets its guard back at the next start of a worker"},
+		{UnguardedTable, false, "every table that workers may write carries the guard", "call workflow_coordination.guard_table('{}') in a migration of the service, and run it; a journal table gets its guard back at the next start of a worker; give a table of another role to the owner first, or call exempt_table if it needs no fence"},
 		{WorkerRights, false, "worker logins own nothing and cannot change the fence", "as the owner or an administrator, revoke this privilege from the worker login; the migration grants everything that it needs"},
 		{PreparedTransaction, false, "no worker login has left a prepared transaction", "as that login or an administrator: rollback prepared '{}'"},
 		{CoordinationSchema, false, "the schema is that of this release, or a newer one that supports it", "use the newest release for the workers, the migration and this program"},

@@ -254,13 +254,17 @@ groups:
               label_replace(kesita_worker_hung_workflows{namespace=~".*"} > 0, "subject", "$1", "workflow_id", "(.*)"),
               "reason", "standing_still", "", "")
           )
+          or
+          max by (namespace, application, reason) (
+            label_replace(kesita_multixact_members{namespace=~".*"} > 0.75 * 2 ^ 32, "reason", "multixact_members", "", "")
+          )
         for: 2m
         labels:
           runbook: work_stuck
           severity: warning
           severity_level: "2"
         annotations:
-          description: No worker can continue a workflow, because its code hangs, its owner is unknown, its takeover is overdue, or it has no ID.
+          description: No worker can continue a workflow, because its code hangs, its owner is unknown, its takeover is overdue, or it has no ID. Or all work is about to stop, because the database server is running out of multixact members.
           runbook_url: https://github.com/kesita/platform/blob/main/docs/runbooks/work_stuck.md
           summary: Work is stuck and needs an operator
       - alert: KesitaWorkflowParked

@@ -108,13 +108,14 @@ func TestHint_EachFaultOfTheFenceNamesItsOwnRemedy(t *testing.T) {
 	admin := d.Connect(t, d.AdminURL)
 	named := strings.NewReplacer("$W", d.Worker.Name, "$D", d.Name).Replace
 	for damage, want := range map[string]string{
-		`create table shop.open (); grant insert on shop.open to $W`: "call workflow_coordination.guard_table",
-		`grant create on schema shop to $W`:                          "REVOKE CREATE ON SCHEMA shop FROM",
-		`grant create on database $D to $W`:                          "REVOKE CREATE ON DATABASE $D FROM",
-		`grant trigger on shop.orders to $W`:                         "REVOKE TRIGGER ON shop.orders FROM",
-		`alter table shop.orders owner to $W`:                        "ALTER TABLE shop.orders OWNER TO",
-		`grant update on workflow_coordination.executor to $W`:       "revoke the worker's write privileges",
-		`alter role $W createrole`:                                   "CREATEROLE from $W",
+		`create table shop.open (); grant insert on shop.open to $W`:     "call workflow_coordination.guard_table",
+		`create table shop.theirs (); grant insert on shop.theirs to $W`: "exempt_table('shop.theirs')",
+		`grant create on schema shop to $W`:                              "REVOKE CREATE ON SCHEMA shop FROM",
+		`grant create on database $D to $W`:                              "REVOKE CREATE ON DATABASE $D FROM",
+		`grant trigger on shop.orders to $W`:                             "REVOKE TRIGGER ON shop.orders FROM",
+		`alter table shop.orders owner to $W`:                            "ALTER TABLE shop.orders OWNER TO",
+		`grant update on workflow_coordination.executor to $W`:           "revoke the worker's write privileges",
+		`alter role $W createrole`:                                       "CREATEROLE from $W",
 	} {
 		tx, err := admin.Begin(t.Context())
 		require.NoError(t, err)

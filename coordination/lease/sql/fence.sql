@@ -297,7 +297,7 @@ begin
       from relation r join reached w on w.oid = r.oid
      where r.nspname = 'workflow_coordination'
     union
-    select coalesce(r.excuse, 'trigger_privilege'), r.name, 'worker login ' || p.login || ' could replace the guard' || r.other_owner
+    select coalesce(r.excuse, 'trigger_privilege'), r.name, 'worker login ' || p.login || ' could replace the guard'
       from relation r join ordinary p on has_table_privilege(p.oid, r.oid, 'TRIGGER') and has_schema_privilege(p.oid, r.nspname, 'USAGE')
     union
     select 'owned_by_worker', r.name, 'owned by ' || p.rolname || ', which worker login ' || p.login || ' is or may become'
@@ -338,9 +338,10 @@ declare
     remedies text;
 begin
     select string_agg(f.kind || ' ' || f.object || ' (' || f.detail || ')', '; ' order by f.kind, f.object),
-           string_agg(distinct case when f.detail like '%, and it belongs to %' then
+           string_agg(distinct case when f.kind = 'unguarded_table' and f.detail like '%, and it belongs to %' then
                format('if %1$s need not be fenced, run select workflow_coordination.exempt_table(%1$L) as the service''s owner, or in a migration'
-                   ' file if none has been applied yet, and otherwise have an administrator make the service''s owner its owner', f.object)
+                   ' file if none has been applied yet; otherwise have an administrator give it to that owner, and call workflow_coordination.guard_table'
+                   ' for it in a migration', f.object)
            else case f.kind
                when 'unguarded_table' then 'call workflow_coordination.guard_table for the named tables in the migration that failed,'
                    ' or in a new one: one that was applied is not read again; for a table that need not be fenced, call exempt_table instead'
