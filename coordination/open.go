@@ -88,13 +88,15 @@ func (r *Runtime) checkDatabase(ctx context.Context) error {
 	if err := r.checkSchema(ctx); err != nil {
 		return err
 	}
+	if !r.adoptedDatabase {
+		if err := unguarded.GuardOrReport(ctx, r.control, r.log); err != nil {
+			return err
+		}
+	}
 	if _, err := journal.InstallGuards(ctx, r.control); err != nil {
 		return err
 	}
-	if err := lease.VerifyGuards(ctx, r.control); err != nil || r.adoptedDatabase {
-		return err
-	}
-	return unguarded.GuardOrReport(ctx, r.control, r.log)
+	return lease.VerifyGuards(ctx, r.control)
 }
 
 func (r *Runtime) checkSchema(ctx context.Context) error {

@@ -38,7 +38,8 @@ select set_config('kesita.unfenced', coalesce($1::text[], '{}')::text, true)
 
 -- name: try_writes
 -- Tries every kind of write on every table that this login may write, and stores the outcomes in a
--- setting, from which the query "answers" reads them.
+-- setting, from which the query "answers" reads them. Of the partitions it tries only the 100 newest,
+-- because thousands would exceed the statement timeout. faults() checks the guards of all.
 --
 -- Each statement fires the triggers but touches no row, whatever the guard does. An exception then
 -- releases its locks; KF000 means that the write was admitted. TRUNCATE is left out, because it
@@ -53,6 +54,7 @@ begin
             select c.oid, c.oid::regclass::text as name from pg_class c join pg_namespace n on n.oid = c.relnamespace
              where c.relkind in ('r', 'p', 'f') and n.nspname not like 'pg\_%' and n.nspname not in ('information_schema', 'workflow_coordination')
                and has_schema_privilege(n.oid, 'USAGE') and format('%I.%I', n.nspname, c.relname) <> all (current_setting('kesita.unfenced')::text[])
+               and c.oid not in (select i.inhrelid from pg_inherits i join pg_class p on p.oid = i.inhrelid and p.relkind in ('r', 'p', 'f') order by 1 desc offset 100)
         ), field as (
             select p.oid, p.name, a.attnum, quote_ident(a.attname) as field, format_type(a.atttypid, a.atttypmod) as type,
                    a.attgenerated = '' and a.attidentity <> 'a' as free

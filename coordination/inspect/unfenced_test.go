@@ -43,3 +43,14 @@ func TestUnfencedTables_AreCountedBeyondTheLimit(t *testing.T) {
 	require.Equal(t, inspect.More, found[50].Object)
 	require.EqualValues(t, 10, found[50].Count)
 }
+
+func TestProof_TriesAtMostAHundredPartitions(t *testing.T) {
+	t.Parallel()
+	p := newPlace(t, fixture.Copy(t))
+	before := p.examine(t, p.WorkerURL).Proof.Tables
+	p.exec(t, `do $$ begin for n in 1..110 loop execute format('create table shop.child_%s () inherits (shop.orders)', n); end loop; end $$`)
+	p.Migrate(t)
+	report := p.examine(t, p.WorkerURL)
+	require.Empty(t, sick(report))
+	require.Equal(t, before+100, report.Proof.Tables)
+}
