@@ -17,6 +17,7 @@ import (
 	"github.com/kesita/platform/coordination/internal/runfence"
 	"github.com/kesita/platform/coordination/internal/timers"
 	"github.com/kesita/platform/coordination/internal/undocumented"
+	"github.com/kesita/platform/coordination/internal/unguarded"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/loop"
@@ -86,6 +87,11 @@ func (r *Runtime) openControl(ctx context.Context) error {
 func (r *Runtime) checkDatabase(ctx context.Context) error {
 	if err := r.checkSchema(ctx); err != nil {
 		return err
+	}
+	if !r.adoptedDatabase {
+		if err := unguarded.GuardOrReport(ctx, r.control, r.log); err != nil {
+			return err
+		}
 	}
 	if _, err := journal.InstallGuards(ctx, r.control); err != nil {
 		return err
