@@ -28,15 +28,17 @@ const (
 	guessed    = "early takeover"
 	silenced   = "a silent worker"
 	moved      = "a move"
+	adopted    = "admitted sessions"
 
 	protocol = "protocol.pml"
 	queue    = "queue.pml"
 	early    = "early.pml"
 	silent   = "silent.pml"
 	move     = "move.pml"
+	sessions = "sessions.pml"
 )
 
-func models() []string { return []string{protocol, queue, early, silent, move} }
+func models() []string { return []string{protocol, queue, early, silent, move, sessions} }
 
 func scopes() []scope {
 	return []scope{
@@ -49,6 +51,7 @@ func scopes() []scope {
 		{guessed, "three calls without an idempotency key, delayed messages, and a false takeover at any moment", early, everywhere(), nil},
 		{silenced, "a takeover in two transactions, beside a worker that claims, freezes or wakes at any moment", silent, everywhere(), nil},
 		{moved, "any number of moves between two versions, beside three executors, handovers and retries", move, everywhere(), nil},
+		{adopted, "a revocation, beside a worker that reconnects and writes with a second login and through a pooler", sessions, everywhere(), nil},
 	}
 }
 
@@ -97,6 +100,13 @@ func mutants() []mutant {
 		{"HISTORY_NOT_COMPARED", "a workflow is moved although its history has changed since the check", moved, "ranOnMisfit"},
 		{"ONLY_LENGTH_COMPARED", "only the history's length is compared, although a retry can replace a step", moved, "ranOnMisfit"},
 		{"MOVES_FINISHED", "a workflow is moved although it has finished since the check", moved, "movedFinished"},
+		{"END_NOT_AWAITED", "a revocation signals the sessions, and does not wait until they are gone", adopted, "wroteAfterTheEnd"},
+		{"ADMISSION_UNLOCKED", "an admission reads the lease without a lock", adopted, "wroteAfterTheEnd"},
+		{"ADMITTED_WITHOUT_LEASE", "a session is admitted although the lease has ended", adopted, "wroteAfterTheEnd"},
+		{"UNENDABLE_IGNORED", "a lease is revoked although one of its sessions could not be ended", adopted, "wroteAfterTheEnd"},
+		{"PREPARED_IGNORED", "a revocation does not wait for a prepared transaction", adopted, "wroteAfterTheEnd"},
+		{"NOT_READMITTED", "a pooled session is used again after a reset, without a new admission", adopted, "wroteAfterTheEnd"},
+		{"NEXT_CLIENT_COUNTS", "a session counts as the executor's after a pooler has passed it on", adopted, "endedAStranger"},
 	}
 }
 
