@@ -175,8 +175,9 @@ bin/nemesis:
 	@bash test/nemesis/build.sh
 
 .PHONY: nemesis
-nemesis: bin/nemesis ## inject random faults for two minutes and check the history (SEED=n, DURATION=5m, REPLICAS=4)
-	@exec bash test/nemesis/start.sh
+nemesis: bin/nemesis ## inject random faults and check the history: 2 min with guards, then 45 s in an adopted database (ADOPTED=true or false runs one; SEED=n, DURATION=5m, REPLICAS=4)
+	@$(if $(filter true,$(ADOPTED)),:,exec bash test/nemesis/start.sh)
+	@$(if $(filter false,$(ADOPTED)),:,exec bash test/nemesis/start.sh -adopted -duration $(or $(DURATION),45s))
 
 .PHONY: processes
 processes: ## run the other tests that hold real workers to deadlines

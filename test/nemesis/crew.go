@@ -120,12 +120,13 @@ type crew []*replica
 func hire(ctx context.Context, o options, s *site, history *recorder, log string) (crew, error) {
 	var c crew
 	for i := range o.Replicas {
-		way, err := s.way(ctx)
+		login, way, err := s.route(ctx, i)
 		if err != nil {
 			return c, err
 		}
 		r := &replica{name: fmt.Sprintf("w%d", i+1), way: way, history: history}
-		environ := workerEnviron(o, versionOf(i%o.Versions), o.isPlain(i%o.Versions), s.url(way, s.logins.Worker))
+		environ := workerEnviron(o, versionOf(i%o.Versions), o.isPlain(i%o.Versions), s.url(way, login))
+		environ = append(environ, poolVariable+"="+postgres.OverTLS(s.url(way, s.logins.Worker)))
 		r.start(o, append(environ, fmt.Sprint("EARLY_TAKEOVER=", i%3 != 0)), log) // both ways in each run
 		c = append(c, r)
 	}

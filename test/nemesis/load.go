@@ -101,7 +101,7 @@ func (g *generator) run(ctx context.Context) error {
 		}
 		clients = append(clients, client)
 	}
-	pool, err := pgxpool.New(ctx, g.s.url(g.s.front, g.s.logins.Owner))
+	pool, err := pgxpool.New(ctx, g.s.url(g.s.front, g.s.submitter()))
 	if err != nil {
 		return err
 	}

@@ -22,6 +22,9 @@ type options struct {
 	Versions int
 	// Plain is how many of the versions, counted from the last, are ordinary DBOS applications. Half of their load uses the SDK's own API.
 	Plain int
+	// Adopted makes the database an adopted one, whose fence admits sessions. All versions are then ordinary DBOS applications. They
+	// have two logins, and half of them connect through a pooler.
+	Adopted bool
 	// Timing is the factor of production's profile.
 	Timing float64
 	// Gap is the mean pause between two strikes.
@@ -69,6 +72,7 @@ func parse(args []string, out io.Writer) (options, error) {
 	flags.IntVar(&o.Replicas, "replicas", o.Replicas, "worker processes")
 	flags.IntVar(&o.Versions, "versions", 0, "compatibility versions of the replicas; 0 is two, or one for less than four replicas")
 	flags.IntVar(&o.Plain, "plain", o.Plain, "how many of the versions are ordinary DBOS applications, opened with coordination.NewContext")
+	flags.BoolVar(&o.Adopted, "adopted", false, "use an adopted database, with ordinary DBOS applications, two logins and PgBouncer")
 	flags.Float64Var(&o.Timing, "timing", o.Timing, "factor of production's timing, from 0.05")
 	flags.DurationVar(&o.Gap, "gap", o.Gap, "mean pause between two faults")
 	flags.Float64Var(&o.Rate, "rate", o.Rate, "workflows submitted a second")
@@ -100,7 +104,7 @@ func parse(args []string, out io.Writer) (options, error) {
 }
 
 // isPlain reports whether the version with this number is an ordinary DBOS application.
-func (o options) isPlain(version int) bool { return version >= o.Versions-o.Plain }
+func (o options) isPlain(version int) bool { return o.Adopted || version >= o.Versions-o.Plain }
 
 func (o options) profile() timing.Timing { return timing.Production().Scale(o.Timing) }
 

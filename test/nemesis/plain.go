@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,9 @@ import (
 
 // plainVariable makes a worker an ordinary DBOS application, opened with coordination.NewContext. It runs the workflows of both APIs.
 const plainVariable = "NEMESIS_PLAIN"
+
+// poolVariable has the URL of such a worker's own pool, whose login may differ from that of its lease.
+const poolVariable = "NEMESIS_POOL_URL"
 
 // asPlainWorker is the life of one such process.
 func asPlainWorker(version string) int {
@@ -77,7 +81,7 @@ func launchPlain(version string, profile timing.Timing, logger *slog.Logger) (_ 
 			err = errors.Join(err, dbos.Shutdown(sdk, profile.Shutdown))
 		}
 	}()
-	pool, err := coordination.NewPool(sdk, url)
+	pool, err := coordination.NewPool(sdk, cmp.Or(os.Getenv(poolVariable), url))
 	if err != nil {
 		return nil, err
 	}

@@ -21,7 +21,7 @@ const anonymous = "anonymous"
 // dumpSQL: the audit in the order of its commits. Rows of one transaction stay in the order of their writing.
 const dumpSQL = `select floor(extract(epoch from w.at) * 1000000)::bigint, floor(extract(epoch from w.begun) * 1000000)::bigint,
 	floor(extract(epoch from pg_xact_commit_timestamp(w.xid::xid)) * 1000000)::bigint as committed,
-	w.serial, w.xid::text, coalesce(w.executor, case when w.login = $1 then '` + anonymous + `' else '' end), w.source, w.key, w.old, w.new
+	w.serial, w.xid::text, coalesce(w.executor, case when w.login = any ($1) then '` + anonymous + `' else '' end), w.source, w.key, w.old, w.new
   from audit.write w order by committed, w.serial`
 
 // recorder writes the history of a run.
@@ -60,7 +60,7 @@ func (r *recorder) note(e checker.Event) {
 
 // dump adds the audit.
 func (r *recorder) dump(ctx context.Context, s *site) error {
-	rows, err := s.pool.Query(ctx, dumpSQL, s.logins.Worker.Name)
+	rows, err := s.pool.Query(ctx, dumpSQL, s.workers())
 	if err != nil {
 		return fmt.Errorf("read audit: %w", err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/test/harness/leak"
+	"github.com/kesita/platform/test/harness/postgres"
 	"github.com/kesita/platform/test/nemesis/checker"
 )
 
@@ -116,7 +117,7 @@ func (e *experiment) conduct(ctx context.Context) error {
 	}
 	defer d.release()
 	e.leaveOut(d)
-	s, err := newSite(ctx, d.path())
+	s, err := newSite(ctx, d.path(), e.o.Adopted)
 	if s != nil {
 		defer s.close(context.WithoutCancel(ctx))
 	}
@@ -164,12 +165,19 @@ func (e *experiment) hurt(ctx context.Context, s *site, g *generator, k *striker
 	busy, enough := context.WithCancel(ctx)
 	defer enough()
 	var parts sync.WaitGroup
-	var loadErr error
-	parts.Go(func() { loadErr = g.run(busy) })
 	for i := range e.o.Stragglers {
-		g := &straggler{s: s, o: e.o, lease: e.o.profile().Lease / time.Duration(1+i%5), across: i%2 == 1, dice: rand.New(rand.NewPCG(e.o.Seed, uint64(i)+50))}
+		login, way, err := s.route(ctx, i)
+		if err != nil {
+			return err
+		}
+		g := &straggler{
+			url: postgres.OverTLS(s.url(way, login)), o: e.o, lease: e.o.profile().Lease / time.Duration(1+i%5), across: (i+i/4)%2 == 1,
+			dice: rand.New(rand.NewPCG(e.o.Seed, uint64(i)+50)),
+		}
 		parts.Go(func() { g.run(busy) })
 	}
+	var loadErr error
+	parts.Go(func() { loadErr = g.run(busy) })
 	err := e.attack(ctx, k)
 	enough()
 	parts.Wait()
@@ -232,7 +240,7 @@ func (e *experiment) awaitRest(ctx context.Context, s *site) bool {
 func (o options) header() *checker.Header {
 	t := o.profile()
 	return &checker.Header{
-		Seed: o.Seed, Replicas: o.Replicas, Caps: map[string]int{work: o.Cap, children: o.Cap}, Versions: o.Versions, Foreign: foreign,
+		Seed: o.Seed, Adopted: o.Adopted, Replicas: o.Replicas, Caps: map[string]int{work: o.Cap, children: o.Cap}, Versions: o.Versions, Foreign: foreign,
 		UnknownSteps: o.unknownSteps(),
 		Lease:        t.Lease.Microseconds(), Renew: t.Renew.Microseconds(), Scan: t.Scan.Microseconds(), Transaction: t.Transaction.Microseconds(),
 		Watchdog: t.Watchdog.Microseconds(), Tick: t.WatchdogTick.Microseconds(), ForcedExit: t.ForcedExit.Microseconds(),

@@ -22,6 +22,18 @@ import (
 	"github.com/kesita/platform/test/nemesis/checker"
 )
 
+const registerSQL = `select workflow_coordination.register_executor($1, $2, $3, $4, $5, 'straggler', 'straggler')`
+
+// connected runs body on a connection of its own.
+func connected(ctx context.Context, config *pgx.ConnConfig, body func(*pgx.Conn) error) error {
+	conn, err := pgx.ConnectConfig(ctx, config)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	return body(conn)
+}
+
 // broken is a site without workers, and what strikes it.
 func broken(t *testing.T, o options) *striker {
 	t.Helper()
@@ -30,7 +42,7 @@ func broken(t *testing.T, o options) *striker {
 	d, err := mount(o)
 	require.NoError(t, err)
 	t.Cleanup(d.release)
-	s, err := newSite(t.Context(), d.path())
+	s, err := newSite(t.Context(), d.path(), o.Adopted)
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		s.close(t.Context())

@@ -80,7 +80,8 @@ func shrink(ctx context.Context, o options, out io.Writer) int {
 	least := smallest(all, func(some numbers) bool {
 		return ctx.Err() == nil && slices.ContainsFunc(slices.Collect(maps.Keys(try(some))), func(rule string) bool { return rules[rule] })
 	})
-	fmt.Fprintf(out, "%d of %d strikes are enough: make nemesis SEED=%d DURATION=%s STRIKES=%s\n", len(least), len(all), o.Seed, o.Duration, least.String())
+	fmt.Fprintf(out, "%d of %d strikes are enough: make nemesis ADOPTED=%t SEED=%d DURATION=%s STRIKES=%s\n",
+		len(least), len(all), o.Adopted, o.Seed, o.Duration, least.String())
 	return 0
 }
 

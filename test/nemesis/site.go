@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -32,12 +33,18 @@ type site struct {
 	front  *harness.Proxy
 	pool   *pgxpool.Pool // as superuser
 
+	// An adopted database has a pooler, whose address this is.
+	adopted    bool
+	pooler     string
+	stopPooler func()
+
 	// guards everything below
 	mu       sync.Mutex
 	server   *postgres.Server
 	dir      string // holds the clusters; "": each has a temporary folder
 	clusters int
-	ways     []*harness.Proxy
+	// ways lead to the primary, and pooledWays to the pooler.
+	ways, pooledWays []*harness.Proxy
 }
 
 // serverSettings: commit times are the audit's order.
@@ -48,10 +55,10 @@ func serverSettings() map[string]string {
 	}
 }
 
-// newSite starts a server in dir, migrates a database on it and puts the audit on.
-func newSite(ctx context.Context, dir string) (*site, error) {
+// newSite starts a server in dir, migrates or adopts a database on it and puts the audit on.
+func newSite(ctx context.Context, dir string, adopted bool) (*site, error) {
 	login := func(kind string) migrate.Login { return migrate.Login{Name: "load_" + kind, Password: leak.Secret()} }
-	s := &site{dir: dir}
+	s := &site{dir: dir, adopted: adopted, stopPooler: func() {}}
 	var err error
 	if s.server, err = postgres.Start(ctx, postgres.Options{Dir: s.folder(), Settings: serverSettings()}); err != nil {
 		return nil, err
@@ -64,7 +71,7 @@ func newSite(ctx context.Context, dir string) (*site, error) {
 		AdminURL: s.server.AdminURL(postgres.Superuser), Database: "load",
 		Owner: login("owner"), Worker: login("worker"), API: login("api"), Reader: login("reader"),
 	}
-	if err := s.migrate(ctx); err != nil {
+	if err := s.logins.Create(ctx); err != nil {
 		return s, err
 	}
 	config, err := pgxpool.ParseConfig(s.through(s.front, s.server.AdminURL("load")))
@@ -75,8 +82,31 @@ func newSite(ctx context.Context, dir string) (*site, error) {
 	if s.pool, err = pgxpool.NewWithConfig(ctx, config); err != nil {
 		return s, err
 	}
+	setUp := s.migrate
+	if adopted {
+		setUp = s.adopt
+	}
+	if err := setUp(ctx); err != nil {
+		return s, err
+	}
 	_, err = s.pool.Exec(ctx, auditSQL)
 	return s, err
+}
+
+// workers are the logins that write only with a lease.
+func (s *site) workers() []string {
+	if s.adopted {
+		return []string{s.logins.Worker.Name, s.logins.Owner.Name}
+	}
+	return []string{s.logins.Worker.Name}
+}
+
+// submitter is the login that submits the load. It is no worker's, and may write to the journal.
+func (s *site) submitter() migrate.Login {
+	if s.adopted {
+		return s.logins.API
+	}
+	return s.logins.Owner
 }
 
 // folder is where the next cluster goes.
@@ -89,9 +119,6 @@ func (s *site) folder() string {
 }
 
 func (s *site) migrate(ctx context.Context) error {
-	if err := s.logins.Create(ctx); err != nil {
-		return err
-	}
 	description, err := service(versionOf(0)).Database()
 	if err != nil {
 		return err
@@ -153,7 +180,8 @@ func (s *site) close(ctx context.Context) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, p := range s.ways {
+	s.stopPooler()
+	for _, p := range slices.Concat(s.ways, s.pooledWays) {
 		p.Close()
 	}
 	if s.server != nil {

@@ -7,19 +7,17 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/kesita/platform/coordination/lease"
 )
 
-const (
-	registerSQL = `select workflow_coordination.register_executor($1, $2, $3, $4, $5, 'straggler', 'straggler')`
-	renewSQL    = `select workflow_coordination.renew_executor($1)`
-)
+const renewSQL = `select workflow_coordination.renew_executor($1)`
 
-// straggler is a worker at its worst: it has a lease and the worker's login, renews only for a while, never looks at its
+// straggler is a worker at its worst: it has a lease and a worker's login, renews only for a while, never looks at its
 // clock, never ends itself, and writes on and on in transactions of every isolation level. Nothing but the fence stops it.
 type straggler struct {
-	s *site
+	url string
 	// o has the timing; lease is the lease that it takes.
 	o     options
 	lease time.Duration
@@ -40,35 +38,35 @@ func (g *straggler) run(ctx context.Context) {
 // live is one executor, from its registration until long after its lease.
 func (g *straggler) live(ctx context.Context) error {
 	id := uuid.New()
-	config, err := pgx.ParseConfig(g.s.url(g.s.front, g.s.logins.Worker))
+	pool, err := g.open(ctx, id)
 	if err != nil {
 		return err
 	}
-	lease.Identity{ExecutorID: id, Timing: g.o.profile()}.Apply(config)
+	defer pool.Close()
 	end, renewUntil := 2*g.lease, time.Duration(0)
 	if !g.across {
 		renewUntil = time.Duration(g.dice.Int64N(int64(g.lease)))
 		end += renewUntil
 	}
-	var born time.Time
-	err = connected(ctx, config, func(conn *pgx.Conn) error {
-		born = time.Now()
-		_, err := conn.Exec(ctx, registerSQL, id, application, versionOf(0), g.lease.Milliseconds(), g.lease.Milliseconds()-1)
+	if err := pool.Ping(ctx); err != nil {
 		return err
-	})
-	if err != nil {
+	}
+	born, limits := time.Now(), g.o.profile()
+	limits.Lease, limits.Transaction = g.lease, g.lease-time.Millisecond
+	owner := lease.Owner{ExecutorID: id, Application: application, Version: versionOf(0)}
+	if _, err := lease.Acquire(ctx, lease.Config{Owner: owner, Timing: limits, Control: pool}); err != nil {
 		return err
 	}
 	if g.across {
 		_ = pause(ctx, g.lease-300*time.Millisecond-time.Since(born))
 	}
 	for time.Since(born) < end && ctx.Err() == nil {
-		_ = connected(ctx, config, func(conn *pgx.Conn) error {
-			for time.Since(born) < end && ctx.Err() == nil && !conn.IsClosed() {
+		_ = pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
+			for time.Since(born) < end && ctx.Err() == nil && !conn.Conn().IsClosed() {
 				if time.Since(born) < renewUntil {
 					_, _ = conn.Exec(ctx, renewSQL, id)
 				}
-				_ = g.transaction(ctx, conn, id)
+				_ = g.transaction(ctx, conn.Conn(), id)
 				_ = pause(ctx, g.draw(g.o.profile().Scan/4))
 			}
 			return nil
@@ -78,14 +76,20 @@ func (g *straggler) live(ctx context.Context) error {
 	return nil
 }
 
-// connected runs body on a connection of its own.
-func connected(ctx context.Context, config *pgx.ConnConfig, body func(*pgx.Conn) error) error {
-	conn, err := pgx.ConnectConfig(ctx, config)
-	if err != nil {
-		return err
+// open returns a pool with the executor's ID. In an adopted database, it has its sessions admitted.
+func (g *straggler) open(ctx context.Context, id uuid.UUID) (*pgxpool.Pool, error) {
+	identity := lease.Identity{ExecutorID: id, Timing: g.o.profile(), AnyTransport: true}
+	config, err := identity.Unfenced(g.url)
+	if err == nil {
+		identity, err = identity.Route(ctx, config)
 	}
-	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
-	return body(conn)
+	if err == nil {
+		config, err = identity.PoolConfig(g.url, 1)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return pgxpool.NewWithConfig(ctx, config)
 }
 
 // transaction is two writes, each after a pause, and a pause before the commit.

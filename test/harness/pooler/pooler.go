@@ -3,8 +3,9 @@ package pooler
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
-	"net"
 	"net/url"
 	"os"
 	"os/exec"
@@ -27,16 +28,10 @@ func Start(t *testing.T, direct, mode, ignored string) string {
 	t.Helper()
 	to, err := pgconn.ParseConfig(direct)
 	require.NoError(t, err)
-	binary, err := exec.LookPath("pgbouncer")
-	if err != nil {
-		binary = "/usr/sbin/pgbouncer" // not in every account's PATH
-	}
-	require.FileExists(t, binary, "install pgbouncer")
 	dir, err := os.MkdirTemp("", "pooler")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	settings := filepath.Join(dir, "pgbouncer.ini")
-	require.NoError(t, os.WriteFile(settings, fmt.Appendf(nil, `
+	process, err := command(t.Context(), dir, map[string][]byte{settingsFile: fmt.Appendf(nil, `
 [databases]
 * = host=127.0.0.1 port=%d user=%s password=%s
 [pgbouncer]
@@ -46,35 +41,48 @@ auth_type = any
 pool_mode = %s
 ignore_startup_parameters = %s
 default_pool_size = 60
-`, to.Port, to.User, to.Password, dir, mode, ignored), 0o600))
-
-	process := exec.CommandContext(t.Context(), binary, settings)
-	if os.Getuid() == 0 {
-		process.SysProcAttr = cmp.Or(harness.OwnSession(), &syscall.SysProcAttr{})
-		process.SysProcAttr.Credential = nobody(t, dir, settings)
-	}
+`, to.Port, to.User, to.Password, dir, mode, ignored)})
+	require.NoError(t, err)
 	child.Start(t, process)
-	harness.Await(t, "pgbouncer listens", func() bool {
-		conn, err := (&net.Dialer{}).DialContext(t.Context(), "unix", filepath.Join(dir, ".s.PGSQL.6432"))
-		if err == nil {
-			_ = conn.Close()
-		}
-		return err == nil
-	})
+	harness.Await(t, "pgbouncer listens", func() bool { return listens(t.Context(), dir, "6432") })
 	return fmt.Sprintf("postgres:///%s?host=%s&port=6432&user=%s&password=%s", to.Database, url.QueryEscape(dir), to.User, to.Password)
 }
 
-// nobody is the account that pgbouncer runs as instead of root, which it refuses; it gets the named files.
-func nobody(t *testing.T, files ...string) *syscall.Credential {
-	t.Helper()
-	account, err := user.Lookup("nobody")
-	require.NoError(t, err)
-	uid, err := strconv.Atoi(account.Uid)
-	require.NoError(t, err)
-	gid, err := strconv.Atoi(account.Gid)
-	require.NoError(t, err)
-	for _, file := range files {
-		require.NoError(t, os.Chown(file, uid, gid))
+const settingsFile = "pgbouncer.ini"
+
+// command writes the files into dir, and returns the command that runs PgBouncer with them.
+func command(ctx context.Context, dir string, files map[string][]byte) (*exec.Cmd, error) {
+	binary, err := exec.LookPath("pgbouncer")
+	if err != nil {
+		binary, err = exec.LookPath("/usr/sbin/pgbouncer") // not in every account's PATH
 	}
-	return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}
+	if err != nil {
+		return nil, fmt.Errorf("install pgbouncer: %w", err)
+	}
+	paths := []string{dir}
+	for name, content := range files {
+		paths = append(paths, filepath.Join(dir, name))
+		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), content, 0o600))
+	}
+	process := exec.CommandContext(ctx, binary, filepath.Join(dir, settingsFile))
+	process.SysProcAttr = cmp.Or(harness.OwnSession(), &syscall.SysProcAttr{})
+	if err == nil && os.Getuid() == 0 {
+		process.SysProcAttr.Credential, err = nobody(paths)
+	}
+	return process, err
+}
+
+// nobody is the account that pgbouncer runs as instead of root, which it refuses; it gets the named files.
+func nobody(files []string) (*syscall.Credential, error) {
+	account, err := user.Lookup("nobody")
+	if err != nil {
+		return nil, err
+	}
+	uid, uidErr := strconv.Atoi(account.Uid)
+	gid, gidErr := strconv.Atoi(account.Gid)
+	err = errors.Join(uidErr, gidErr)
+	for _, file := range files {
+		err = errors.Join(err, os.Chown(file, uid, gid))
+	}
+	return &syscall.Credential{Uid: uint32(uid), Gid: uint32(gid)}, err
 }

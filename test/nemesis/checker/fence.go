@@ -1,23 +1,55 @@
 package checker
 
-import "fmt"
+import (
+	"fmt"
+	"maps"
+)
 
 // checkFence: the commit of a write comes before the commit that ended its executor's lease.
 func (h *history) checkFence() {
+	fenced := h.fenced()
 	for _, w := range h.writes {
-		end, over := h.ended[w.Executor]
+		end, over := fenced[w.Executor]
 		if !guarded(w) {
 			continue
 		}
 		h.checked(RuleFence)
-		if over && w.Commit > end.Commit && w.Xid != end.Xid {
-			h.violate(RuleFence, w.Executor, fmt.Sprintf("%s %s committed %s after the lease was %s", w.Table, w.Key, milliseconds(w.Commit-end.Commit), end.New.State), w.Commit)
+		switch {
+		case over && w.Commit > end.Commit && w.Xid != end.Xid:
+			what := "the lease was " + end.New.State
+			if isMove(end) {
+				what = "a peer took its work"
+			}
+			h.violate(RuleFence, w.Executor, fmt.Sprintf("%s %s committed %s after %s", w.Table, w.Key, milliseconds(w.Commit-end.Commit), what), w.Commit)
+		case h.header.Adopted && len(h.renewed[w.Executor]) == 0:
+			h.violate(RuleFence, w.Executor, fmt.Sprintf("%s %s was written without a lease", w.Table, w.Key), w.Commit)
 		}
 	}
 }
 
-// checkExpiry: a statement begins while its executor's lease, as renewed by then, is valid.
+// fenced has, for each executor, the write after which it may commit nothing. In an adopted database, a release lets open
+// transactions commit until a peer takes the executor's work.
+func (h *history) fenced() map[string]Event {
+	if !h.header.Adopted {
+		return h.ended
+	}
+	fenced := maps.Clone(h.ended)
+	maps.DeleteFunc(fenced, func(_ string, end Event) bool { return end.New.State == "released" })
+	for _, w := range h.writes {
+		if isMove(w) && w.New.Cause == "released" && w.New.Executor != w.Executor {
+			if _, earlier := fenced[w.New.Executor]; !earlier {
+				fenced[w.New.Executor] = w
+			}
+		}
+	}
+	return fenced
+}
+
+// checkExpiry: a statement begins while its executor's lease, as renewed by then, is valid. An adopted database does not promise that.
 func (h *history) checkExpiry() {
+	if h.header.Adopted {
+		return
+	}
 	tolerance := h.header.Slack / 2 // between the guard's look at the clock and the audit's
 	for _, w := range h.writes {
 		if !guarded(w) || w.Table == "executor" {

@@ -81,6 +81,8 @@ type Header struct {
 	Seed     uint64         `json:"seed"`
 	Replicas int            `json:"replicas"`
 	Caps     map[string]int `json:"caps"` // of each queue, over all replicas
+	// Adopted says that the database fences sessions, and has no guards.
+	Adopted bool `json:"adopted,omitempty"`
 	// Versions is how many compatibility versions the replicas have; Foreign an application whose work lies in the same
 	// journal, and which has no worker.
 	Versions int    `json:"versions,omitempty"`
