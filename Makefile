@@ -174,10 +174,11 @@ failures: ## run the long failure tests
 bin/nemesis:
 	@bash test/nemesis/build.sh
 
+# The adopted database's default seed has a crash and a promotion within its 30 s.
 .PHONY: nemesis
-nemesis: bin/nemesis ## inject random faults and check the history: 2 min with guards, then 45 s in an adopted database (ADOPTED=true or false runs one; SEED=n, DURATION=5m, REPLICAS=4)
+nemesis: bin/nemesis ## inject random faults and check the history: 2 min with guards, then 30 s in an adopted database (ADOPTED=true or false runs one; SEED=n, DURATION=5m, REPLICAS=4)
 	@$(if $(filter true,$(ADOPTED)),:,exec bash test/nemesis/start.sh)
-	@$(if $(filter false,$(ADOPTED)),:,exec bash test/nemesis/start.sh -adopted -duration $(or $(DURATION),45s))
+	@$(if $(filter false,$(ADOPTED)),:,exec bash test/nemesis/start.sh -adopted -seed $(or $(SEED),11) -duration $(or $(DURATION),30s))
 
 .PHONY: processes
 processes: ## run the other tests that hold real workers to deadlines

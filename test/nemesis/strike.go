@@ -88,28 +88,35 @@ func everybody(kind string) bool {
 func (k *striker) run(ctx context.Context, strikes []strike) error {
 	strikes = slices.DeleteFunc(slices.Clone(strikes), func(p strike) bool { return !k.o.allows(p.Kind) })
 	began := time.Now()
-	faults := k.faults()
 	var all sync.WaitGroup
 	for _, p := range strikes {
 		if pause(ctx, p.At-time.Since(began)) != nil {
 			break
 		}
-		all.Go(func() {
-			from := time.Now()
-			hits, err := faults[p.Kind](ctx, p, rand.New(rand.NewPCG(k.o.Seed, uint64(p.Number)+100)))
-			k.note(p, from, hits, err)
-		})
+		all.Go(func() { k.strike(ctx, p) })
 	}
 	all.Wait()
-	return errors.Join(ctx.Err(), k.err, k.missed(strikes))
+	missed := k.makeUp(ctx, strikes)
+	return errors.Join(ctx.Err(), k.err, missed)
+}
+
+func (k *striker) strike(ctx context.Context, p strike) {
+	from := time.Now()
+	hits, err := k.faults()[p.Kind](ctx, p, rand.New(rand.NewPCG(k.o.Seed, uint64(p.Number)+100)))
+	k.note(p, from, hits, err)
 }
 
 // errMissed says that a run broke less than its schedule says.
 var errMissed = errors.New("a kind of fault hit nothing, however often it was struck")
 
-// missed names a kind of the schedule that never hit.
-func (k *striker) missed(strikes []strike) error {
+// makeUp repeats each kind of the schedule that never hit, and names one that still does not. A short schedule has only a few
+// strikes of a kind, and they may all find their replica between two processes.
+func (k *striker) makeUp(ctx context.Context, strikes []strike) error {
 	for _, p := range strikes {
+		for began := time.Now(); k.struck[p.Kind] == 0 && k.err == nil && time.Since(began) < patience && pause(ctx, k.o.profile().Scan) == nil; {
+			p.Number, p.Replica = p.Number+1, (p.Replica+1)%k.o.Replicas
+			k.strike(ctx, p)
+		}
 		if k.struck[p.Kind] == 0 {
 			return fmt.Errorf("%w: %s", errMissed, p.Kind)
 		}
