@@ -96,8 +96,8 @@ func (k *striker) run(ctx context.Context, strikes []strike) error {
 		all.Go(func() { k.strike(ctx, p) })
 	}
 	all.Wait()
-	missed := k.makeUp(ctx, strikes)
-	return errors.Join(ctx.Err(), k.err, missed)
+	k.makeUp(ctx, strikes)
+	return errors.Join(ctx.Err(), k.err, k.missed(strikes))
 }
 
 func (k *striker) strike(ctx context.Context, p strike) {
@@ -109,14 +109,21 @@ func (k *striker) strike(ctx context.Context, p strike) {
 // errMissed says that a run broke less than its schedule says.
 var errMissed = errors.New("a kind of fault hit nothing, however often it was struck")
 
-// makeUp repeats each kind of the schedule that never hit, and names one that still does not. A short schedule has only a few
+// makeUp repeats each kind of the schedule that never hit, for a limited time. A short schedule has only a few
 // strikes of a kind, and they may all find their replica between two processes.
-func (k *striker) makeUp(ctx context.Context, strikes []strike) error {
+func (k *striker) makeUp(ctx context.Context, strikes []strike) {
+	began := time.Now()
 	for _, p := range strikes {
-		for began := time.Now(); k.struck[p.Kind] == 0 && k.err == nil && time.Since(began) < patience && pause(ctx, k.o.profile().Scan) == nil; {
+		for k.struck[p.Kind] == 0 && k.err == nil && time.Since(began) < patience && pause(ctx, k.o.profile().Scan) == nil {
 			p.Number, p.Replica = p.Number+1, (p.Replica+1)%k.o.Replicas
 			k.strike(ctx, p)
 		}
+	}
+}
+
+// missed names a kind of the schedule that never hit.
+func (k *striker) missed(strikes []strike) error {
+	for _, p := range strikes {
 		if k.struck[p.Kind] == 0 {
 			return fmt.Errorf("%w: %s", errMissed, p.Kind)
 		}
