@@ -119,11 +119,12 @@ func (d *deployer) hire(ctx context.Context, build string) error {
 
 // move runs the command that moves work to a build. Other faults may make it fail at any point.
 func (d *deployer) move(ctx context.Context, build string) error {
+	url := d.s.url(d.s.front, d.s.logins.Worker) // it waits for a fault of the server, which can outlast the time limit
 	ctx, cancel := context.WithTimeout(ctx, 2*d.o.profile().Lease)
 	defer cancel()
 	var report bytes.Buffer
 	command := exec.CommandContext(ctx, d.o.Program)
-	command.Env = append(d.environ(build, d.s.url(d.s.front, d.s.logins.Worker)), "KESITA_REPLAY=move")
+	command.Env = append(d.environ(build, url), "KESITA_REPLAY=move")
 	command.Stdout, command.Stderr = io.MultiWriter(&report, d.logs), d.logs
 	if _, err := command.StdinPipe(); err != nil { // the process ends when its input does; Wait closes it
 		return err
