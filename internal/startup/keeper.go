@@ -29,6 +29,8 @@ type imposed struct {
 	settings []byte
 	// provisional is set while a rollback would remove them.
 	provisional bool
+	// unlocked is set from a statement that releases all advisory locks until the next use.
+	unlocked bool
 }
 
 // Impose gives settings to a session that has already started. If they include application_name, a Keeper can restore them.
@@ -64,8 +66,8 @@ func apply(ctx context.Context, conn *pgconn.PgConn, settings []byte) (pid strin
 // Keeper is a tracer that restores imposed settings before the next statement, when RESET ALL, DISCARD ALL or a rollback has removed
 // them. It notices that by application_name, whose changes the server reports. Other sessions are left alone.
 type Keeper struct {
-	// Then is called before each use of any session, with whether its settings have just been restored. After an error, nothing
-	// is sent. It may be nil.
+	// Then is called before each use of any session, with whether it has just lost its settings or its advisory locks. After
+	// an error, nothing is sent. It may be nil.
 	Then func(ctx context.Context, session *pgconn.PgConn, restored bool) error
 	// Failed is called with the error of a use, before its caller gets it. It may be nil.
 	Failed func(session *pgconn.PgConn, err error)
@@ -100,19 +102,19 @@ func (k Keeper) keep(ctx context.Context, conn *pgx.Conn, sql func() string) con
 
 func restore(ctx context.Context, session *pgconn.PgConn, sql func() string) (restored bool, err error) {
 	wanted, has := session.CustomData()[imposedKey].(imposed)
-	if wanted.provisional && session.TxStatus() == 'I' {
-		wanted.provisional = false
-		session.CustomData()[imposedKey] = wanted
-	}
-	switch {
-	case !has:
+	if !has {
 		return false, nil
+	}
+	unlocked := wanted.unlocked
+	wanted.provisional, wanted.unlocked = wanted.provisional && session.TxStatus() != 'I', strings.Contains(strings.ToLower(sql()), "pg_advisory_unlock_all")
+	session.CustomData()[imposedKey] = wanted
+	switch {
 	case wanted.provisional && endAndMore.MatchString(sql()):
 		return false, errEndAndMore
 	case resetAndMore.MatchString(sql()):
 		return false, errResetAndMore
 	case session.ParameterStatus(nameSetting) == wanted.name, session.TxStatus() == 'E': // a failed transaction can only end
-		return false, nil
+		return unlocked, nil
 	}
 	if _, err := apply(ctx, session, wanted.settings); err != nil {
 		return false, fmt.Errorf("restore the session's parameters: %w", err)

@@ -99,8 +99,8 @@ func (g *Gate) Attach(ctx context.Context, conn *pgconn.PgConn, pooled bool) {
 	conn.CustomData()[sessionKey] = &session{gate: g, pooled: pooled, exempt: ctx.Value(exemptKey{}) != nil}
 }
 
-// Admit returns nil if a connection may be used. renamed says that it has been without the executor's session name, so
-// that a revocation may have taken it for one that a pooler has passed on.
+// Admit returns nil if a connection may be used. renamed says that it has lost the executor's session name or its
+// mark, so that a revocation may have taken it for one that a pooler has passed on.
 func (g *Gate) Admit(ctx context.Context, conn *pgconn.PgConn, renamed bool) error {
 	s, attached := conn.CustomData()[sessionKey].(*session)
 	if !attached { // the application's BeforeConnect has replaced our hook
@@ -135,6 +135,11 @@ func (s *session) admit(ctx context.Context, conn *pgconn.PgConn) (err error) {
 	result := conn.ExecParams(ctx, queries.Get("describe"), nil, nil, nil, nil).Read()
 	if result.Err != nil {
 		return result.Err
+	}
+	if s.pooled {
+		if err := conn.ExecParams(ctx, queries.Get("mark"), [][]byte{[]byte(s.gate.executor.String())}, nil, nil, nil).Read().Err; err != nil {
+			return err
+		}
 	}
 	standby, pid, started := string(result.Rows[0][0]) == "t", string(result.Rows[0][1]), string(result.Rows[0][2])
 	switch {

@@ -4,6 +4,10 @@
 -- The start has a form that does not depend on the session's DateStyle.
 select pg_catalog.pg_is_in_recovery(), pg_catalog.pg_backend_pid(), pg_catalog.to_json(workflow_coordination.session_start()) #>> '{}'
 
+-- name: mark
+-- Takes the lock of session_mark(), as mark_session of package lease does. It identifies a pooled session while a statement changes its name.
+select pg_catalog.pg_try_advisory_lock_shared((mark >> 32)::integer, mark::bit(32)::integer) from pg_catalog.uuid_hash_extended($1::uuid, 0) mark
+
 -- name: admit
 -- The three statements are one transaction, which a frozen worker cannot leave open. Its commit need not be durable, because the record
 -- lasts no longer than the server's process. The arguments are the executor's ID and whether the session is pooled.
