@@ -175,7 +175,7 @@ func BenchmarkPlain(b *testing.B) {
 		{arm{name: "`RunWorkflow`", feed: "direct", adopted: true}, 5},
 		{arm{name: "`RunWorkflow`, 1 ms away", feed: "direct", adopted: true, delay: distance}, 1},
 		{arm{name: "a queue that is polled every 5 ms", feed: "polled", adopted: true}, 3},
-		{arm{name: "`RunWorkflow`, in a database of `migrate`", feed: "direct"}, 1},
+		{arm{name: "`RunWorkflow`, in a database of `migrate`", feed: "direct"}, 3},
 	} {
 		fenced, unfenced := c.arm, bare(program)
 		fenced.kind, fenced.program = "plain", program

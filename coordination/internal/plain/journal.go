@@ -108,10 +108,13 @@ func (j Journal) TraceQueryStart(ctx context.Context, conn *pgx.Conn, q pgx.Trac
 		}
 	}
 	ctx = j.prepare(ctx, own, use, q)
-	if own != nil && own.fence.Ended() {
+	if own == nil {
+		return runfence.Admit(ctx, conn, j.Runs.FenceOf(ctx))
+	}
+	if own.fence.Ended() {
 		j.Runs.noteRefusal(ctx, own, conn.PgConn().TxStatus() == 'T')
 	}
-	return runfence.Admit(ctx, conn, j.Runs.FenceOf(ctx))
+	return runfence.Admit(ctx, conn, own.fence)
 }
 
 func then(ctx context.Context, next sequel) context.Context {
