@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"time"
+
+	"github.com/dbos-inc/dbos-transact-golang/dbos"
 )
 
 // Errors that only tests need to distinguish.
@@ -21,6 +23,9 @@ func (r *Runtime) CheckLease(ctx context.Context) (left time.Duration, err error
 func Confirmed(confirm func(ctx context.Context) error, next http.RoundTripper) http.RoundTripper {
 	return confirmingTransport{func(r *http.Request) (func(), error) { return func() {}, confirm(r.Context()) }, next}
 }
+
+// SDK returns the SDK's root context.
+func (r *Runtime) SDK() dbos.Context { return r.sdk }
 
 // ResetPools closes the connections of the Runtime's own pools.
 func (r *Runtime) ResetPools() {

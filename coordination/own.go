@@ -91,7 +91,7 @@ func (w *ownWorker) readCommits(ctx context.Context) error {
 func (w *ownWorker) openSDK(ctx context.Context) error {
 	r := w.r
 	err := r.openJournal(ctx, func(config *pgx.ConnConfig) {
-		config.Tracer = multitracer.New(w.waits, r.dispatch, runfence.Tracer{RunOf: r.runs.fenceOf})
+		lease.AddTracer(config, multitracer.New(w.waits, r.dispatch, runfence.Tracer{RunOf: r.runs.fenceOf}))
 	})
 	if err != nil {
 		return err

@@ -17,7 +17,7 @@ import (
 )
 
 // NewPool replaces pgxpool.New. sdk must be the context that NewContext returned. The database
-// refuses the pool's writes as soon as the process has lost its lease, and after dbos.Shutdown;
+// refuses the pool's writes once the lease is revoked, or released by dbos.Shutdown;
 // Runtime.ConfigurePool has the details. The caller must close the pool.
 //
 // Unlike pgxpool.New, it connects at once, to check that the fence admits the pool's login. It
@@ -53,8 +53,8 @@ func NewPool(sdk context.Context, url string) (*pgxpool.Pool, error) {
 	return pool, nil
 }
 
-// ConfigurePool changes a pool configuration so that the database refuses the pool's writes as soon
-// as this process has lost its lease. Call it after all other changes to config, and then pass
+// ConfigurePool changes a pool configuration so that the database refuses the pool's writes once
+// this process's lease is revoked or released. Call it after all other changes to config, and then pass
 // config to pgxpool.NewWithConfig. The resulting pool works with sqlc and, through
 // stdlib.OpenDBFromPool, with database/sql and GORM. The caller must close it.
 //
@@ -88,7 +88,7 @@ func (r *Runtime) configurePool(ctx context.Context, config *pgxpool.Config) err
 }
 
 // OpenPool opens a pool of at most maxConns connections for the service's own tables. The database
-// refuses the pool's writes as soon as the lease has ended. Call OpenPool before Launch; Shutdown
+// refuses the pool's writes once the lease is revoked or released. Call OpenPool before Launch; Shutdown
 // closes the pool. [workflow.RunTransaction] uses the first pool that was opened, and without one
 // it shares the SDK's pool.
 //

@@ -61,8 +61,9 @@ func (id Identity) markSessions(config *pgx.ConnConfig) {
 				return fmt.Errorf("mark session: %w", err)
 			}
 		}
-		if next == nil {
-			return nil
+		// pgconn may keep a connection whose ValidateConnect has failed, if it finds no server that the URL prefers.
+		if err := admission.Of(id.ExecutorID).Admit(ctx, conn, false); err != nil || next == nil {
+			return err
 		}
 		return next(context.WithValue(ctx, sessionMarked{}, true), conn)
 	}

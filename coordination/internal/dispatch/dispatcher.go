@@ -288,7 +288,7 @@ func (s *session) note(q pgx.TraceQueryEndData, over bool) {
 	case s.statement == undocumented.Choose && !r.partitioned():
 		r.empty = rows == 0
 	case s.statement == undocumented.Claim && (rows > 0 || r.miscounted): // either way, the next poll follows at once
-		r.claimed, r.limited = true, 0
+		r.claimed, r.claims, r.limited = true, r.claims+rows, 0
 	case s.statement == undocumented.Claim: // the queue is paused, or the places are for a better priority
 		s.claims = nil
 		r.full = !r.partitioned()

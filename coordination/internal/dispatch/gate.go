@@ -34,6 +34,8 @@ type round struct {
 	miscounted bool
 	// search is how long the server took to count and choose workflows, in the round's last transaction.
 	search time.Duration
+	// claims is how many workflows it got.
+	claims int
 }
 
 // partitioned reports whether the poll has listed partitions. The result for one of them says nothing about the whole queue.
@@ -53,6 +55,8 @@ type gate struct {
 	wasContended bool
 	// searches are those of the last rounds that chose workflows. The shortest is taken, because any one can be slowed by other load.
 	searches [4]time.Duration
+	// batches are the claims of the last rounds that got any.
+	batches [4]int
 
 	mu     sync.Mutex
 	wanted [2]bool // by reason
@@ -109,6 +113,10 @@ func (g *gate) learn(last round) {
 		copy(g.searches[1:], g.searches[:])
 		g.searches[0] = last.search
 	}
+	if last.claims > 0 {
+		copy(g.batches[1:], g.batches[:])
+		g.batches[0] = last.claims
+	}
 	if g.fruitless++; last.claimed {
 		g.fruitless = 0
 	}
@@ -116,7 +124,7 @@ func (g *gate) learn(last round) {
 
 // pause is how long after the last poll, which took this long, the next one should begin.
 func (g *gate) pause(last round, took time.Duration) time.Duration {
-	const patience, fewPartitions, rest = 3, 8, 30
+	const patience, fewPartitions, longestRest = 3, 8, 30
 	g.mu.Lock()
 	wanted := g.wanted
 	g.mu.Unlock()
@@ -138,7 +146,9 @@ func (g *gate) pause(last round, took time.Duration) time.Duration {
 	if last.partitions > fewPartitions { // a poll is one transaction for each, which must not keep a connection busy all the time
 		pause = max(pause, took)
 	}
-	// While a dump or a report holds a snapshot, each poll passes the dead rows of all workflows since then. Fewer polls claim more each.
+	// While a dump or a report holds a snapshot, each poll passes the dead rows of all workflows since then. Fewer polls claim more
+	// each, but only as much as the queue's limits allow, so the rest grows with what the polls have got.
+	rest := time.Duration(min(slices.Max(g.batches[:]), longestRest))
 	pause = max(pause, rest*(slices.Min(g.searches[:])-timing.QuickSearch))
 	return min(pause, g.interval)
 }

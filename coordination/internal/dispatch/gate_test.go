@@ -79,8 +79,10 @@ func TestGateRestsAsLongAsAPollOfManyPartitionsTook(t *testing.T) {
 
 func TestGateRestsWhileEverySearchIsSlow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g := newGate(time.Second)
-		after := func(search time.Duration) time.Duration { return held(t, g, round{claimed: true, search: search}, announced, freed) }
+		g, claims := newGate(time.Second), 40
+		after := func(search time.Duration) time.Duration {
+			return held(t, g, round{claimed: true, claims: claims, search: search}, announced, freed)
+		}
 		for range 3 {
 			require.Zero(t, after(9*time.Millisecond), "a few slow searches may be due to other load")
 		}
@@ -91,6 +93,11 @@ func TestGateRestsWhileEverySearchIsSlow(t *testing.T) {
 			after(time.Second)
 		}
 		require.Equal(t, time.Second, after(time.Second), "never longer than plain DBOS waits")
+		claims = 1
+		for range 3 {
+			after(9 * time.Millisecond)
+		}
+		require.Equal(t, 8*time.Millisecond, after(9*time.Millisecond), "a serial queue gains nothing from a longer rest")
 	})
 }
 

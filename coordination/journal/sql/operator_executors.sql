@@ -41,8 +41,8 @@ language sql stable security definer set search_path = pg_catalog, pg_temp as $$
 $$;
 
 -- operator_expire ends a lease at once. recover_executor can then move its work. A valid lease
--- needs p_force. No key column changes, so a busy executor cannot delay this, and its writes are
--- refused from the commit on.
+-- needs p_force. No key column changes, so a busy executor cannot delay this. From the commit on,
+-- guards refuse its writes, and none of its sessions is admitted.
 --
 -- The result is expired, ended (it was already revoked or released), live (p_force is needed) or
 -- unknown.
@@ -69,7 +69,7 @@ end
 $$;
 
 -- operator_bury registers a revoked lease for an executor that is missing from the registry. Scans
--- then take over its pending workflows, and the fence refuses its writes. The application and
+-- then take over its pending workflows, and in an adopted database first end its sessions. The application and
 -- version are taken from those workflows.
 --
 -- It returns the number of workflows. It writes nothing if there are none (0), or if they belong to
@@ -92,8 +92,9 @@ begin
         return -1;
     end if;
     insert into workflow_coordination.executor (executor_id, application_name, application_version, state, worker_login,
-           lease_ms, transaction_ms, heartbeat_at, expires_at, revoked_at)
-    values (p_executor, application, version, 'revoked', 'nobody', 75000, 20000, clock_timestamp(), clock_timestamp(), clock_timestamp())
+           lease_ms, transaction_ms, heartbeat_at, expires_at, revoked_at, any_login, admits_sessions)
+    select p_executor, application, version, 'revoked', 'nobody', 75000, 20000, clock_timestamp(), clock_timestamp(), clock_timestamp(), a.adopted, a.adopted
+      from (select exists (select from workflow_coordination.application x where x.adoption is not null)) a (adopted)
     on conflict (executor_id) do nothing;
     perform workflow_coordination.note_change(1);
     return found_rows;

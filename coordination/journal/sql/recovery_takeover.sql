@@ -119,7 +119,7 @@ begin
     if lost.state = 'active' and lost.expires_at > clock_timestamp() and (lost.timeline = workflow_coordination.timeline()) is not false then
         outcome := 'alive'; return next; return;
     end if;
-    if lost.admits_sessions and lost.state <> 'revoked' and not workflow_coordination.disconnect(lost) then
+    if lost.admits_sessions and (lost.state <> 'revoked' or lost.disconnected_at is null) and not workflow_coordination.disconnect(lost) then
         outcome := 'connected'; return next; return;
     end if;
     if lost.state = 'active' then

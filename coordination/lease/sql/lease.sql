@@ -67,14 +67,19 @@ $$;
 --
 -- An application's transaction may outlast the caller's lock timeout. The lease then expires at
 -- once instead, with an empty list of culprits. So no further write is admitted, the transaction
--- can still commit, and the takeover that follows costs no attempt.
--- Locks: the executor's row FOR UPDATE, so it waits for that executor's open writes.
+-- can still commit, and the takeover that follows costs no attempt. Where sessions are admitted, no write
+-- holds that lock. The lease then expires if a run may still be writing, so that a takeover ends its session.
+-- Locks: the executor's row FOR UPDATE, so it waits for the open writes that a guard has let through.
 create or replace function workflow_coordination.release_executor(p_executor uuid) returns boolean
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
     at timestamptz;
 begin
     perform from workflow_coordination.executor e where e.executor_id = p_executor for update;
+    if (select e.admits_sessions from workflow_coordination.executor e where e.executor_id = p_executor)
+       and exists (select from workflow_coordination.handover h where h.executor_id = p_executor) then
+        raise lock_not_available;
+    end if;
     at := clock_timestamp();
     update workflow_coordination.executor e set state = 'released', released_at = at
      where e.executor_id = p_executor and (e.worker_login = session_user or e.any_login)

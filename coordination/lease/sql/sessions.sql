@@ -54,7 +54,7 @@ language sql security definer set search_path = pg_catalog, pg_temp as $$
 $$;
 
 -- admitted_sessions returns the admitted sessions of an executor that still exist. One whose start is hidden from
--- the schema's owner counts as existing.
+-- the schema's owner counts as existing, unless the server has restarted since.
 --
 -- A pooled session is the executor's for as long as it has its name or its mark, both of which the pooler's reset
 -- removes. If the application removes them itself, the worker has the session admitted again before its next statement.
@@ -68,6 +68,7 @@ begin
     return query
     select distinct a.pid, a.usesysid from workflow_coordination.session s join pg_stat_activity a on (a.pid, a.usesysid) = (s.pid, s.login)
      where s.executor_id = p_executor and a.datname = current_database() and (a.backend_start = s.started) is not false
+       and (s.started >= pg_postmaster_start_time()) is not false
        and (not s.pooled or a.application_name = 'kesita:' || p_executor or a.pid in (
             select l.pid from pg_locks l
              where l.locktype = 'advisory' and (l.classid::bigint << 32 | l.objid::bigint) = workflow_coordination.session_mark(p_executor)));

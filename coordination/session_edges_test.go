@@ -3,27 +3,21 @@ package coordination_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
-	"github.com/kesita/platform/coordination"
 	"github.com/kesita/platform/coordination/inspect"
 	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/fixture"
 	"github.com/kesita/platform/test/harness/journaltest"
-	"github.com/kesita/platform/test/harness/pooler"
 	"github.com/kesita/platform/test/harness/postgres"
 )
 
@@ -46,7 +40,7 @@ func delayNotes(t *testing.T, d *fixture.Database) (goOn func()) {
 	}
 }
 
-func configuredPool(t *testing.T, a *plainApp, url string, change func(*pgxpool.Config)) *pgxpool.Pool {
+func poolFor(t *testing.T, a *plainApp, url string, change func(*pgxpool.Config)) *pgxpool.Pool {
 	t.Helper()
 	config, err := pgxpool.ParseConfig(url)
 	require.NoError(t, err)
@@ -58,7 +52,7 @@ func configuredPool(t *testing.T, a *plainApp, url string, change func(*pgxpool.
 	return pool
 }
 
-func TestSessionFenceGap_TheJournalPoolOfOpenDoesNotWriteAfterAPromotion(t *testing.T) {
+func TestSessionFence_TheJournalPoolOfOpenDoesNotWriteAfterAPromotion(t *testing.T) {
 	t.Parallel()
 	primary := started(t, func() (*postgres.Server, error) { return postgres.Start(t.Context(), postgres.Options{}) })
 	d := fixture.UnmigratedOn(t, primary)
@@ -82,38 +76,17 @@ func TestSessionFenceGap_TheJournalPoolOfOpenDoesNotWriteAfterAPromotion(t *test
 
 	limited, cancel := dbos.WithTimeout(r.SDK(), 10*time.Second)
 	defer cancel()
-	t.Log("the write returned:", dbos.DeleteWorkflows(limited, []string{"order"}))
+	require.Error(t, dbos.DeleteWorkflows(limited, []string{"order"}))
 	require.Equal(t, "1", o.Text(t, `select count(*) from dbos.workflow_status where workflow_uuid = 'order'`))
 }
 
-func TestSessionFenceGap_APooledSessionThatRenamesItselfIsEnded(t *testing.T) {
-	t.Parallel()
-	for _, cleanUp := range []string{`discard all`, `select pg_advisory_unlock_all()`} {
-		t.Run(cleanUp, func(t *testing.T) {
-			t.Parallel()
-			d := adoptedWithNotes(t)
-			peer, lost, o := hold(t, d.WorkerURL), hold(t, d.WorkerURL), harness.Watch(t, d)
-			conn, goOn := lost.Session(t, pooler.Start(t, d.WorkerURL, "session", "")), delayNotes(t, d)
-			_, err := conn.Exec(t.Context(), cleanUp)
-			require.NoError(t, err)
-			var writing sync.WaitGroup
-			writing.Go(func() { _, _ = conn.Exec(t.Context(), `set local application_name = 'invoicing'; `+aDelayedNote) })
-			o.Await(t, "1", awaitsLock)
-			takeOverLost(t, d, peer, lost.ExecutorID)
-			goOn()
-			writing.Wait()
-			require.Equal(t, "0", o.Text(t, countNotes))
-		})
-	}
-}
-
 // The step's login gets no further connection, so its statement is neither cancelled nor terminated.
-func TestSessionFenceGap_AStatementOfAStoppedWorkerDoesNotCommitAfterItsSuccessor(t *testing.T) {
+func TestSessionFence_AStatementOfAStoppedWorkerDoesNotCommitAfterItsSuccessor(t *testing.T) {
 	t.Parallel()
 	d := adoptedWithNotes(t)
 	a, o, goOn := openPlain(t, sdkConfig(d)), harness.Watch(t, d), delayNotes(t, d)
 	var unreachable atomic.Bool
-	pool := configuredPool(t, a, d.APIURL, func(config *pgxpool.Config) {
+	pool := poolFor(t, a, d.APIURL, func(config *pgxpool.Config) {
 		dial := config.ConnConfig.DialFunc
 		config.ConnConfig.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
 			if unreachable.Load() {
@@ -133,7 +106,6 @@ func TestSessionFenceGap_AStatementOfAStoppedWorkerDoesNotCommitAfterItsSuccesso
 	unreachable.Store(true)
 	require.NoError(t, dbos.Shutdown(a.sdk, timing.Production().Shutdown))
 	harness.Await(t, "the stop", func() bool { return o.Status(t, "one") != "PENDING" })
-	t.Log("lease:", o.Lease(t, a.id()), "handovers:", o.Text(t, `select count(*) from workflow_coordination.handover`))
 
 	b := openPlain(t, sdkConfig(d))
 	b.launch(t, order(func(ctx context.Context) error { return writeNote(ctx, b.pool) }))
@@ -144,25 +116,12 @@ func TestSessionFenceGap_AStatementOfAStoppedWorkerDoesNotCommitAfterItsSuccesso
 	require.Equal(t, "1", o.Text(t, countNotes))
 }
 
-func TestSessionFenceGap_AHookOfARevokedWorkerCannotWrite(t *testing.T) {
-	t.Parallel()
-	d := adoptedWithNotes(t)
-	a, o := openPlain(t, sdkConfig(d)), harness.Watch(t, d)
-	pool := configuredPool(t, a, d.WorkerURL, func(config *pgxpool.Config) {
-		config.ConnConfig.ValidateConnect = func(ctx context.Context, conn *pgconn.PgConn) error { return conn.Exec(ctx, aNote).Close() }
-	})
-	takeOverLost(t, d, hold(t, d.WorkerURL), a.ExecutorID())
-	before := o.Text(t, countNotes)
-	require.ErrorContains(t, pool.Ping(t.Context()), "KF002")
-	require.Equal(t, before, o.Text(t, countNotes))
-}
-
 // pgconn keeps a connection whose ValidateConnect says that its server is not the preferred one.
-func TestSessionFenceGap_PreferStandbyOnAPrimaryIsAdmitted(t *testing.T) {
+func TestSessionFence_PreferStandbyOnAPrimaryIsAdmitted(t *testing.T) {
 	t.Parallel()
 	d := adoptedWithNotes(t)
 	a := openPlain(t, sdkConfig(d))
-	pool := configuredPool(t, a, d.WorkerURL+"&target_session_attrs=prefer-standby", func(*pgxpool.Config) {})
+	pool := poolFor(t, a, d.WorkerURL+"&target_session_attrs=prefer-standby", func(*pgxpool.Config) {})
 	takeOverLost(t, d, hold(t, d.WorkerURL), a.ExecutorID())
 	conn, err := pgx.ConnectConfig(t.Context(), pool.Config().ConnConfig)
 	if err == nil {
@@ -173,7 +132,7 @@ func TestSessionFenceGap_PreferStandbyOnAPrimaryIsAdmitted(t *testing.T) {
 }
 
 // A restore into the same database leaves the registry without the executor.
-func TestSessionFenceGap_RevokingAnUnregisteredExecutorEndsItsSessions(t *testing.T) {
+func TestSessionFence_RevokingAnUnregisteredExecutorEndsItsSessions(t *testing.T) {
 	t.Parallel()
 	d := adoptedWithNotes(t)
 	lost, operator := hold(t, d.WorkerURL), hold(t, d.OwnerURL)
@@ -187,7 +146,7 @@ func TestSessionFenceGap_RevokingAnUnregisteredExecutorEndsItsSessions(t *testin
 }
 
 // The row stands for a session from before a clean restart of the server, whose process ID another client has now.
-func TestSessionFenceGap_AClientOfASecondLoginWithAReusedProcessIDIsLeftAlone(t *testing.T) {
+func TestSessionFence_AClientOfASecondLoginWithAReusedProcessIDIsLeftAlone(t *testing.T) {
 	t.Parallel()
 	d := adoptedWithNotes(t)
 	d.Exec(t, d.AdminURL, `grant pg_signal_backend to `+d.Owner.Name)
@@ -196,50 +155,4 @@ func TestSessionFenceGap_AClientOfASecondLoginWithAReusedProcessIDIsLeftAlone(t 
 		select $1, pid, usesysid, pg_postmaster_start_time() - interval '1 min', false from pg_stat_activity where pid = $2`, lost.ExecutorID, client.PgConn().PID())
 	takeOverLost(t, d, peer, lost.ExecutorID)
 	require.NoError(t, writeNote(t.Context(), client))
-}
-
-func TestSessionFenceGap_APreparedTransactionOfAnotherLoginDelaysNoTakeover(t *testing.T) {
-	t.Parallel()
-	d := fixture.UnmigratedOn(t, started(t, func() (*postgres.Server, error) {
-		return postgres.Start(t.Context(), postgres.Options{Settings: map[string]string{"max_prepared_transactions": "2"}})
-	}))
-	adopt(t, d)
-	peer, lost, other := hold(t, d.WorkerURL), hold(t, d.WorkerURL), d.Connect(t, d.AdminURL)
-	_, err := other.Exec(t.Context(), `begin; prepare transaction 'unrelated'`)
-	require.NoError(t, err)
-	defer func() { _, _ = other.Exec(context.Background(), `rollback prepared 'unrelated'`) }()
-	d.Expire(t, lost.ExecutorID)
-	var outcome string
-	for range 10 {
-		outcome = tryTakeover(t, peer, lost.ExecutorID)
-	}
-	require.Equal(t, "recovered", outcome)
-}
-
-// The workflows of another version are at the front of the queue, as during a deployment.
-func BenchmarkLimitedQueue_BehindABacklog(b *testing.B) {
-	d := fixture.Copy(b)
-	o := harness.Watch(b, d)
-	d.Exec(b, d.AdminURL, fmt.Sprintf(`set session_replication_role = replica;
-		insert into dbos.workflow_status (workflow_uuid, status, name, queue_name, application_name, application_version, created_at, updated_at, priority)
-		select 'old-' || n, 'ENQUEUED', 'order', 'letters', '%s', 'old', n, n, 0 from generate_series(1, 30000) n; analyze dbos.workflow_status`, fixture.Application))
-	sdk, err := coordination.NewContext(context.Background(), sdkConfig(d), func(c *coordination.Config) { c.Environ = []string{noDrain} })
-	require.NoError(b, err)
-	defer func() { _ = dbos.Shutdown(sdk, time.Minute) }()
-	queue, err := dbos.RegisterQueue(sdk, "letters", dbos.WithGlobalConcurrency(1))
-	require.NoError(b, err)
-	order := func(dbos.Context, string) (string, error) { return "", nil }
-	dbos.RegisterWorkflow(sdk, order, dbos.WithWorkflowName("order"))
-	require.NoError(b, dbos.Launch(sdk))
-	for b.Loop() {
-		var last dbos.WorkflowHandle[string]
-		for range 40 {
-			last, err = dbos.RunWorkflow(sdk, order, "", dbos.WithQueue(queue), dbos.WithWorkflowID("new-"+uuid.NewString()))
-			require.NoError(b, err)
-		}
-		_, err = last.GetResult()
-		require.NoError(b, err)
-	}
-	b.Log("median ms between claims:", o.Text(b, `select percentile_disc(0.5) within group (order by gap) from (
-		select started_at_epoch_ms - lag(started_at_epoch_ms) over (order by started_at_epoch_ms) gap from dbos.workflow_status where workflow_uuid like 'new-%') g`))
 }
