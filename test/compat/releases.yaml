@@ -21,7 +21,10 @@
       coordination/recovery.Watch.Silence is new: *watch
       coordination/event.CannotEndSessions is new: &signal The catalog of log lines has a constant for each reason, and programs match lines by it.
       coordination/event.NeedsSignalRight is new: *signal
-      coordination/inspect.UnendableSession is new: Each check of doctor has a constant, and the console goes by it.
+      coordination/event.MultixactMembers is new: *signal
+      coordination/inspect.UnendableSession is new: &check Each check of doctor has a constant, and the console goes by it.
+      coordination/inspect.MultixactMembers is new: *check
+      coordination/timing.QuickSearch is new: Package dispatch needs it, and all durations are in package timing.
       coordination/timing.GuardRemoval is new: &duration Package migrate needs it, and all durations are in package timing.
       coordination/timing.LongestFreeze is new: *duration
 

@@ -191,8 +191,8 @@ func TestAdoptedDatabase_KeepsEveryRowAndFinishesAllWork(t *testing.T) {
 		d.adopt(d.current)
 		d.adopt(d.current)
 		require.True(t, d.hasGuards(), "the killed process may only be frozen")
-		d.removeGuards()
 		r.Refuse(t, compat.Adopted, rows.Losses(t))
+		d.removeGuards()
 		fresh := depot{Server: installation.StartServer(t), t: t}
 		fresh.url = fresh.CreateApplication(depotName, depotTables)
 		fresh.adopt(d.current)
