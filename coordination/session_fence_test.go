@@ -164,7 +164,7 @@ func TestSessionFence_EndsNoSessionThatIsNoLongerTheExecutors(t *testing.T) {
 	peer, lost, o := hold(t, d.WorkerURL), hold(t, d.WorkerURL), harness.Watch(t, d)
 	samePID := d.Connect(t, d.WorkerURL)
 	d.Exec(t, d.OwnerURL, `insert into workflow_coordination.session
-		select $1, pid, usesysid, backend_start - interval '1 s', false from pg_stat_activity where pid = $2`, lost.ExecutorID, samePID.PgConn().PID())
+		select $1, pid, usesysid, backend_start - interval '1 ms', false from pg_stat_activity where pid = $2`, lost.ExecutorID, samePID.PgConn().PID())
 
 	url := pooler.Start(t, d.WorkerURL, "session", "")
 	left := lost.Session(t, url)
