@@ -27,9 +27,19 @@
       coordination/timing.QuickSearch is new: Package dispatch needs it, and all durations are in package timing.
       coordination/timing.GuardRemoval is new: &duration Package migrate needs it, and all durations are in package timing.
       coordination/timing.LongestFreeze is new: *duration
+    output: &noGuards
+      "no longer true: kesita adopt: .guarded[] is a string": &empty The list is still there. It is empty, because an adopted database's tables need no guard.
+      "no longer true: kesita adopt: .left_out[] is a string": *empty
+      "no longer true: kesita adopt (the plan): .guarded[] is a string": *empty
+      "no longer true: kesita adopt (the plan): .left_out[] is a string": *empty
+      "no longer true: kesita adopt (again): .guarded[] is a string": *empty
+      "no longer true: kesita adopt (the plan to undo): .unguarded[] is a string": *empty
+      "no longer true: kesita adopt (undo): .unguarded[] is a string": *empty
 
 - commit: 1121f21bc244b2a63618e4848c4239099ccdc2ed
   nightly: [output, rolling]
+  accepted:
+    output: *noGuards
 
 - commit: 3d84e3aa7dd10edeec3e6d07bbf6feb216996c62
   except: [adopted]
