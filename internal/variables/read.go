@@ -15,7 +15,9 @@ import (
 var ErrConfiguration = errors.New("invalid configuration")
 
 // Lookup returns the value of a variable among NAME=value entries, without the white space around it. The last entry counts.
-func Lookup(environ []string, variable string) string { return strings.TrimSpace(Exact(environ, variable)) }
+func Lookup(environ []string, variable string) string {
+	return strings.TrimSpace(Exact(environ, variable))
+}
 
 // Exact is Lookup with the white space. It is for the variables that choose what a process does, where a blank value must be an
 // error and not the default.

@@ -148,7 +148,7 @@ func (g *gate) pause(last round, took time.Duration) time.Duration {
 	}
 	// While a dump or a report holds a snapshot, each poll passes the dead rows of all workflows since then. Fewer polls claim more
 	// each, but only as much as the queue's limits allow, so the rest grows with what the polls have got.
-	rest := time.Duration(min(slices.Max(g.batches[:]), longestRest))
-	pause = max(pause, rest*(slices.Min(g.searches[:])-timing.QuickSearch))
+	rest := min(slices.Max(g.batches[:]), longestRest)
+	pause = max(pause, time.Duration(rest)*(slices.Min(g.searches[:])-timing.QuickSearch))
 	return min(pause, g.interval)
 }

@@ -7,8 +7,9 @@ import (
 	"fmt"
 	"log/slog"
 
+	"github.com/jackc/pgx/v5/pgxpool"
+
 	"github.com/kesita/platform/coordination/event"
-	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/sqlfile"
 )
 
@@ -16,7 +17,7 @@ import (
 var queries sqlfile.Queries
 
 // GuardOrReport guards a batch of new partitions, and logs the tables that remain outside the fence.
-func GuardOrReport(ctx context.Context, db lease.Connection, log *event.Log) error {
+func GuardOrReport(ctx context.Context, db *pgxpool.Pool, log *event.Log) error {
 	if _, err := db.Exec(ctx, queries.Get("guard_partitions")); err != nil {
 		return fmt.Errorf("guard partitions: %w", err)
 	}
