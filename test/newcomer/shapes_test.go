@@ -181,7 +181,8 @@ func (a shapedApp) killAndFreeze(t *testing.T, d *fixture.Database) {
 	o.AwaitStatus(t, "SUCCESS", "frozen")
 	write(t, filepath.Join(a.gates, "frozen"), "")
 	frozen.Signal(t, syscall.SIGCONT)
-	frozen.await(t, "charge: ERROR: write refused")
+	frozen.await(t, "charge: ") // its connection is closed, and a new one is refused
+	require.NotContains(t, read(t, frozen.log), "charge: <nil>")
 	require.Equal(t, coordination.ExitRestart, frozen.exitCode(t))
 	frozen.await(t, `"operation":"workflow_execution","reason":"infrastructure_fault"`)
 	require.Equal(t, "charge by peer, charge by peer, reserve by frozen, reserve by old", o.Text(t, effects))
