@@ -21,9 +21,9 @@ import (
 // managedRuns are the runs of a worker of our own, all of which belong to package workflow.
 type managedRuns struct{ r *Runtime }
 
-func (m managedRuns) Running() []string            { return m.r.host.Running() }
-func (m managedRuns) Active() map[string]time.Time { return m.r.host.Active() }
-func (m managedRuns) Between() []workflow.Run      { return m.r.host.Between() }
+func (m managedRuns) Running() []string                  { return m.r.host.Running() }
+func (m managedRuns) Active() map[string]time.Time       { return m.r.host.Active() }
+func (m managedRuns) Between() []workflow.Run            { return m.r.host.Between() }
 func (m managedRuns) Knows(name, configName string) bool { return m.r.host.Knows(name, configName) }
 
 func (m managedRuns) RanSince(id string, since time.Time) bool { return m.r.host.RanSince(id, since) }
