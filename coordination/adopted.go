@@ -47,8 +47,9 @@ import (
 //     hash of the binary, which changes with each build, so set it or add [WithMoveWorkflows].
 //   - A workflow whose history does not fit the code is parked, until code that fits is deployed.
 //   - With the variable KESITA_REPLAY, dbos.Launch runs the replay check and ends the process.
-//   - The process exits with status 75 when it has lost its lease or has stalled. Run it under a
-//     supervisor that restarts it.
+//   - The process exits with status 75 when its lease has been revoked, or when it has stalled although
+//     its database could serve it. Run it under a supervisor that restarts it. While the database is
+//     away, the process waits.
 //   - A workflow is quarantined when it has lost all four of its attempts to crashes.
 //   - When ctx ends, the process drains as in [Drain], and only then does the SDK's context end. The
 //     workflows are not cancelled: another process continues them. The lease lasts until
@@ -133,8 +134,9 @@ func newAdoptedApp(config dbos.Config, options []Option, logger *slog.Logger) (*
 	})
 	a.waits = plain.NewWaits(r.config.Timing, r.log, r.noteWaits)
 	r.mode, r.runs, r.progress = a, plainRuns{managedRuns{r}, a.runs}, plain.NewProgress(a.runs, a.waits)
-	r.identity.BusinessTracer = multitracer.New(runfence.Tracer{RunOf: r.runs.fenceOf}, plain.Business{Runs: a.runs, IsOutage: r.isOutage})
-	r.identity.PatientJournal = true
+	r.identity.BusinessTracer = multitracer.New(runfence.Tracer{RunOf: r.runs.fenceOf, Writes: r.fence}, plain.Business{Runs: a.runs, IsOutage: r.isOutage})
+	r.patient, r.identity.PatientJournal = true, true
+	r.watchdog.BePatient()
 	r.identity.AnyTransport = true // the application's URL stays valid
 	return a, nil
 }
@@ -236,7 +238,7 @@ func (a *adoptedApp) traceJournal(config *pgx.ConnConfig) {
 	r := a.r
 	a.served = plain.NewQueues(r.config.Timing, r.journal.ProbeQueue(), func() dbos.Context { return r.sdk })
 	tracer := plain.Journal{
-		Runs: a.runs, Queues: a.served, Progress: r.progress, Launched: a.launched, NoSchedules: r.settings.Earlier,
+		Runs: a.runs, Queues: a.served, Progress: r.progress, Launched: a.launched, NoSchedules: r.settings.Earlier, Failed: r.excuseOutage,
 		Next:    dispatch.ByQueue{Dispatcher: r.dispatch, Interval: a.served.Interval},
 		Backlog: plain.Backlog{Long: r.config.Timing.QueuePoll, Advanced: func(at time.Time) { r.watchdog.Progress(partProbe, at) }},
 	}
@@ -417,11 +419,12 @@ func (a *adoptedApp) warnOfUnsetVersion(ctx context.Context) {
 	}
 }
 
-// excuseFullPool keeps the watchdog from ending the process because the probe gets no connection from
+// excuseFullPool keeps the watchdog from ending the process because the probe and the polls get no connection from
 // a pool that the application shares. Its statements may take any time, and may use every connection.
 func (a *adoptedApp) excuseFullPool(context.Context) {
 	if stat := a.config.SystemDBPool.Stat(); stat.AcquiredConns() >= stat.MaxConns() {
 		a.r.watchdog.Progress(partProbe, time.Now())
+		a.r.watchdog.Excuse()
 	}
 }
 

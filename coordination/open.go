@@ -54,6 +54,7 @@ func newRuntime(config Config, s settings) *Runtime {
 func (r *Runtime) open(ctx context.Context, steps ...func(context.Context) error) error {
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
+			noteStart(err)
 			_ = r.discard(ctx) // the step's error is the one to report
 			return err
 		}
@@ -148,10 +149,12 @@ func (r *Runtime) acquire(ctx context.Context) error {
 		Control: r.control, Log: r.log,
 		Renewed: func(sent time.Time) { r.watchdog.Progress(partRenewal, sent) },
 		Lost:    func(error) { r.watchdog.Trip(event.LeaseLost) },
+		Failed:  r.watchdog.Excuse, Check: r.checkRuns, Patient: r.patient, AwaySince: awaySince(),
 	})
 	if err != nil {
 		return err
 	}
+	noteStart(nil)
 	r.watchdog.Watch(partRenewal, event.RenewalStalled)
 	r.lease.Start(context.WithoutCancel(ctx))
 	r.watchdog.Start(context.WithoutCancel(ctx))
@@ -178,7 +181,7 @@ func (r *Runtime) openJournal(ctx context.Context, trace func(*pgx.ConnConfig)) 
 		Store: r.store(&journal.Batching{Pool: r.sdkPool}), Timing: r.config.Timing, Log: r.log, CheckLease: r.checkLease, Trip: r.watchdog.Trip, Blame: r.blame,
 		Misfit: func(ctx context.Context, id, difference string) { r.parkMisfit(ctx, id, 0, difference) }, Succeeded: r.dispatch.Finished,
 		Fence: r.fence, IsOutage: r.isOutage, Failed: r.journal.NoteFailure, Left: func() { r.dispatch.Freed(); r.timers.RunSoon() }, Limits: r.config.Limits,
-		Traces: &r.traces,
+		Traces: &r.traces, Patient: r.patient,
 	})
 	r.timers = timers.New(timers.Config{Journal: r.journal, Host: r.host, Timing: r.config.Timing, Log: r.log, NoSchedules: r.settings.Earlier})
 	return nil

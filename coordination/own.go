@@ -54,7 +54,7 @@ type ownWorker struct {
 func newOwnWorker(r *Runtime) *ownWorker {
 	w := &ownWorker{r: r, waits: plain.NewWaitTracer(r.config.Timing, r.log, r.noteWaits)}
 	r.mode, r.progress = w, w.waits.Progress()
-	r.identity.BusinessTracer = runfence.Tracer{RunOf: r.runs.fenceOf}
+	r.identity.BusinessTracer = runfence.Tracer{RunOf: r.runs.fenceOf, Writes: r.fence}
 	return w
 }
 

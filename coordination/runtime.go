@@ -69,6 +69,9 @@ type Runtime struct {
 	health          *monitor.Health
 	observer        atomic.Pointer[event.Observer]
 	traces          tracing.Runs
+	// patient is set under NewContext, where an outage does not end the process. mayRun is set when the launch begins.
+	patient bool
+	mayRun  atomic.Bool
 	// fence ends single runs, and handovers is the loop that does so for peers.
 	fence     *runfence.Fence
 	handovers *loop.Loop

@@ -23,6 +23,7 @@ import (
 // declare records this worker's workflows, queues and schedules in the database, and returns the
 // names of the queues to poll. It is safe to call again after an error.
 func (r *Runtime) declare(ctx context.Context) (queues []string, err error) {
+	r.mayRun.Store(true)
 	if err := r.journal.NoteService(ctx, r.config.Reopens); err != nil {
 		return nil, err
 	}
@@ -124,11 +125,12 @@ func (r *Runtime) startServices(ctx context.Context, watch monitor.Config, more 
 			return r.logins.EndSessions(ctx, r.control, executor)
 		},
 		Blocking: func(ctx context.Context) ([]uuid.UUID, error) { return lease.Blocking(ctx, r.control) },
+		Failed:   r.excuseOutage,
 		Scanned:  func(began time.Time) { r.watchdog.Progress(partScan, began) },
 	}
 	lost.Timing.Retention = r.retention()
 	watch.Journal, watch.Host, watch.Limits, watch.Polls = r.journal, r.runs, r.config.concurrency(), r.polls.Polls
-	watch.Timing, watch.Log, watch.Trip = r.config.Timing, r.log, r.tripUnlessLockedOut
+	watch.Timing, watch.Log, watch.Trip = r.config.Timing, r.log, r.tripUnlessExcused
 	r.watchdog.Watch(partScan, event.ScanStalled)
 	r.watchdog.Watch(partProbe, event.ProbeStalled)
 	scan := recovery.NewLostWorkers(lost)
@@ -178,31 +180,4 @@ func (r *Runtime) summarise(ctx context.Context) {
 		attrs = append(attrs, slog.Int64(name+"_age_ms", age.Milliseconds()))
 	}
 	r.log.Info(ctx, event.Coordination, event.LeaseActive, attrs...)
-}
-
-// lockedOut reports whether one of this worker's statements on the journal is waiting for a lock,
-// such as that of a migration or of an application's long transaction. A restart would not help
-// such a worker, and would cost its workflows an attempt.
-func (r *Runtime) lockedOut(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, r.config.Timing.Statement)
-	defer cancel()
-	waits, err := r.journal.WaitsForLock(ctx)
-	return err == nil && waits
-}
-
-// excuseLockWaits counts waiting for a lock as progress of a probe or a scan that is late. The
-// renewals have no such excuse.
-func (r *Runtime) excuseLockWaits(ctx context.Context) {
-	ages, asked := r.watchdog.Ages(), time.Now()
-	if max(ages[partProbe], ages[partScan]) > r.config.Timing.Probe+r.config.Timing.Scan && r.lockedOut(ctx) {
-		r.watchdog.Progress(partProbe, asked)
-		r.watchdog.Progress(partScan, asked)
-	}
-}
-
-// tripUnlessLockedOut trips the watchdog, except for a queue whose polls are waiting for a lock.
-func (r *Runtime) tripUnlessLockedOut(reason event.Reason, attrs ...slog.Attr) {
-	if reason != event.QueueStalled || !r.lockedOut(context.Background()) {
-		r.watchdog.Trip(reason, attrs...)
-	}
 }

@@ -267,7 +267,7 @@ func (r *Runtime) noteStop(ctx context.Context) {
 // recordStop tells the database that the stop is orderly, so that no workflow loses an attempt if
 // the process is killed before all steps have returned.
 func (r *Runtime) recordStop() {
-	if !r.watchdogTripped() {
+	if !r.watchdogTripped() || r.endsForAnOutage() {
 		r.lease.BlameNobody()
 	}
 }

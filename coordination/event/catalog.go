@@ -27,6 +27,7 @@ func lifecycleLines() []Line {
 		{Coordination, LeaseActive, slog.LevelInfo, "the periodic summary of a living worker"},
 		{Coordination, LeaseLost, slog.LevelError, "the database refused a renewal; the process ends"},
 		{Coordination, RenewalFailed, slog.LevelWarn, "a renewal got no answer; the next uses a new connection"},
+		{Coordination, ServerChanged, slog.LevelWarn, "the server has restarted or is another one; the line says how many runs were discarded"},
 		{Coordination, ProbeFailed, slog.LevelWarn, "a probe did not finish in time"},
 		{Coordination, ObservationFailed, slog.LevelWarn, "a periodic check failed once"},
 		{Coordination, LooksStalled, slog.LevelError, "a periodic check keeps failing, and no outage explains it"},

@@ -38,6 +38,7 @@ const (
 	LeaseActive       Reason = "lease_active"
 	LeaseLost         Reason = "lease_lost"
 	RenewalFailed     Reason = "renewal_failed"
+	ServerChanged     Reason = "server_changed"
 	RenewalStalled    Reason = "renewal_stalled"
 	ScanFailed        Reason = "scan_failed"
 	ScanStalled       Reason = "scan_stalled"

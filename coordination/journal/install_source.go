@@ -53,6 +53,9 @@ var upgradeSQL string
 //go:embed sql/recovery_strays.sql
 var straysSQL string
 
+//go:embed sql/recovery_rejoin.sql
+var rejoinSQL string
+
 //go:embed sql/recovery_quarantine.sql
 var quarantineSQL string
 
@@ -98,7 +101,7 @@ func Source() []string {
 	return []string{
 		beforeUpgradeSQL, catalogSQL, clientSQL, sdkWorkflowsSQL, checkpointSQL, waitSQL, sdkCallsSQL, replaySQL, mergedSQL, declarationSQL, versionSQL, scheduleSQL,
 		queuesSQL, wakeSQL, waitingClaimsSQL, verdictSQL, takeoverSQL, earlySQL, misfitsSQL, setAsideSQL, straysSQL, quarantineSQL, recordsSQL, retentionSQL,
-		executorsSQL, cancelSQL, retrySQL, prioritySQL, pauseSQL, handoverSQL, stopSQL, moveSQL, stepReportsSQL, serviceSQL,
+		executorsSQL, cancelSQL, retrySQL, prioritySQL, pauseSQL, handoverSQL, rejoinSQL, stopSQL, moveSQL, stepReportsSQL, serviceSQL,
 		reasonsSQL, multixactsSQL, forkSQL, upgradeSQL,
 	}
 }

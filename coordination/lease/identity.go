@@ -16,6 +16,7 @@ import (
 
 	"github.com/kesita/platform/coordination/internal/admission"
 	"github.com/kesita/platform/coordination/internal/pgwrite"
+	"github.com/kesita/platform/coordination/internal/runfence"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/coordination/timing"
@@ -109,6 +110,7 @@ func (id Identity) setParameters(config *pgx.ConnConfig) {
 	startup.Set(config, "synchronous_commit", id.commits(config))
 	id.requireArrival(config)
 	markErrors(config)
+	runfence.HearWarnings(&config.Config)
 	pgwrite.CloseWhenInterrupted(config)
 	if id.Restrict != nil {
 		id.Restrict(config)
@@ -215,7 +217,7 @@ func (id Identity) JournalConfig(url string, maxConns int32) (*pgxpool.Config, e
 	onError := config.ConnConfig.OnPgError
 	config.ConnConfig.OnPgError = func(conn *pgconn.PgConn, e *pgconn.PgError) bool {
 		kept := onError(conn, e)
-		if e.Code == readOnly || e.Code == idleTooLong && id.patient {
+		if e.Code == readOnly || e.Code == mustRejoin || e.Code == idleTooLong && id.patient {
 			undocumented.MakeRetryable(e)
 			return false
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"golang.org/x/sync/singleflight"
 
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/internal/admission"
@@ -19,8 +20,8 @@ import (
 	"github.com/kesita/platform/coordination/timing"
 )
 
-// ErrLost means that the database refused to renew the lease, because it has expired or was
-// revoked. The executor must stop.
+// ErrLost means that the database refused to renew the lease, because it was revoked, or has
+// expired and its executor is not patient. The executor must stop.
 var ErrLost = errors.New("lease lost")
 
 // Owner identifies the holder of a lease.
@@ -50,6 +51,15 @@ type Config struct {
 	Renewed func(sent time.Time)
 	// Lost is called once, when the database reports that the lease has ended.
 	Lost func(error)
+	// Failed is called after each attempt to renew that the database could not serve. It may be nil.
+	Failed func()
+	// Check is called when the server has restarted or is another one, in the transaction that moves the lease
+	// there. No other session of the executor writes to that server until it has succeeded. It may be nil.
+	Check func(ctx context.Context, tx pgx.Tx, change Change) error
+	// Patient allows the executor to renew a lease that has run out but was not revoked.
+	Patient bool
+	// AwaySince is when an outage first kept this process from acquiring a lease, or zero.
+	AwaySince time.Time
 }
 
 // Lease is one executor's right to write. Create it with Acquire, keep it alive with Start, and end
@@ -61,10 +71,18 @@ type Lease struct {
 	// checkTurn has room for one value, which the caller of CheckShared whose turn it is puts there.
 	checkTurn chan struct{}
 
-	// renewMu serialises renewals and guards conn. It is held during network calls, so only
-	// renewals, Release and Abandon may wait for it.
+	visits singleflight.Group
+
+	// renewMu serialises renewals and guards the fields down to closed. It is held during network calls, so
+	// only renewals, Release and Abandon may wait for it.
 	renewMu sync.Mutex
 	conn    *pgx.Conn
+	// server is where the lease was last renewed, until expires by that server's clock. reached is where conn leads.
+	server, reached admission.Server
+	expires         time.Time
+	// attempted is when the last attempt to renew ended. awaySince is zero unless it failed.
+	attempted, awaySince time.Time
+	closed               bool
 
 	// mu guards the fields below.
 	mu   sync.Mutex
@@ -92,14 +110,17 @@ func Acquire(ctx context.Context, config Config) (*Lease, error) {
 	o := config.Owner
 	var adopted bool
 	err := config.Control.QueryRow(ctx, queries.Get("register"), o.ExecutorID, o.Application, o.Version,
-		config.Timing.Lease.Milliseconds(), config.Timing.Transaction.Milliseconds(), o.BuildVersion, o.BuildRevision).Scan(nil, &adopted)
+		config.Timing.Lease.Milliseconds(), config.Timing.Transaction.Milliseconds(), o.BuildVersion, o.BuildRevision, config.Patient).
+		Scan(&l.expires, &adopted, &l.server.Started, &l.server.Reset)
 	if err != nil {
 		return nil, fmt.Errorf("register executor: %w", err)
 	}
-	l.sent, l.gate = sent, admission.Of(o.ExecutorID)
+	l.sent, l.gate, l.awaySince = sent, admission.Of(o.ExecutorID), config.AwaySince
+	holder := admission.Holder{Visit: l.visit}
 	if adopted {
-		l.gate.Open(config.Control)
+		holder.Control = config.Control
 	}
+	l.gate.Open(holder, l.server)
 	return l, nil
 }
 
@@ -123,19 +144,31 @@ func (l *Lease) untilNext() time.Duration {
 // RunOnce makes one attempt to renew the lease, which takes at most Timing.RenewAttempt once it has a
 // connection. It returns ErrLost if the database refused. After any other error the lease may still
 // be valid, and the next attempt uses a new connection.
-func (l *Lease) RunOnce(ctx context.Context) (err error) {
+func (l *Lease) RunOnce(ctx context.Context) error {
 	l.renewMu.Lock()
 	defer l.renewMu.Unlock()
+	return l.attempt(ctx)
+}
+
+// attempt is RunOnce for a caller that holds renewMu.
+func (l *Lease) attempt(ctx context.Context) (err error) {
 	if l.isLost() {
 		return ErrLost
 	}
 	ctx, end := l.config.Log.Begin(ctx, event.Renewal)
 	defer func() { end(err) }()
 	sent, expires, err := l.renew(ctx)
+	l.attempted = time.Now()
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil && pgerr.Of(err) != pgerr.Fenced:
+		if l.awaySince.IsZero() {
+			l.awaySince = l.attempted
+		}
+		if l.config.Failed != nil {
+			l.config.Failed()
+		}
 		l.config.Log.Warn(ctx, event.Coordination, event.RenewalFailed, event.Fault(err))
 		return err
 	case err != nil || expires == nil:
@@ -143,7 +176,7 @@ func (l *Lease) RunOnce(ctx context.Context) (err error) {
 		return ErrLost
 	}
 	l.mu.Lock()
-	l.sent = sent
+	l.sent, l.expires = sent, *expires
 	l.mu.Unlock()
 	if l.config.Renewed != nil {
 		l.config.Renewed(sent)
@@ -159,10 +192,15 @@ func (l *Lease) renew(ctx context.Context) (sent time.Time, expires *time.Time, 
 	if err != nil {
 		return time.Time{}, nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, l.config.Timing.RenewAttempt)
-	defer cancel()
 	sent = time.Now()
-	err = conn.QueryRow(ctx, queries.Get("renew"), l.config.Owner.ExecutorID).Scan(&expires)
+	if l.awaySince.IsZero() && l.reached == l.server {
+		limited, cancel := context.WithTimeout(ctx, l.config.Timing.RenewAttempt)
+		defer cancel()
+		err = conn.QueryRow(limited, queries.Get("renew"), l.config.Owner.ExecutorID).Scan(&expires)
+	}
+	if err == nil && expires == nil {
+		expires, err = l.rejoin(ctx, conn)
+	}
 	if err != nil {
 		// Whatever the cause (a read-only node, an unresponsive server, a restart), the next
 		// attempt uses a new connection.
@@ -183,6 +221,12 @@ func (l *Lease) connection(ctx context.Context) (*pgx.Conn, error) {
 		return nil, fmt.Errorf("connect to renew lease: %w", err)
 	}
 	l.conn = conn
+	limited, cancel := context.WithTimeout(ctx, l.config.Timing.RenewAttempt)
+	defer cancel()
+	if l.reached, err = admission.Identify(limited, conn.PgConn()); err != nil {
+		l.dropConnection(ctx)
+		return nil, fmt.Errorf("identify the server: %w", err)
+	}
 	return conn, nil
 }
 
@@ -272,10 +316,13 @@ func (l *Lease) blame(workflowIDs []string) {
 
 // Deadline returns the local time after which the lease must no longer be trusted. That is
 // Timing.Lease after the last successful renewal was sent, on the monotonic clock.
-func (l *Lease) Deadline() time.Time {
+func (l *Lease) Deadline() time.Time { return l.lastSent().Add(l.config.Timing.Lease) }
+
+// lastSent returns when the last successful renewal was sent.
+func (l *Lease) lastSent() time.Time {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.sent.Add(l.config.Timing.Lease)
+	return l.sent
 }
 
 // Release ends the lease, so that peers need not wait for it to expire. It reports whether the
@@ -300,5 +347,6 @@ func (l *Lease) Abandon(ctx context.Context) {
 func (l *Lease) closeConnection(ctx context.Context) {
 	l.renewMu.Lock()
 	defer l.renewMu.Unlock()
+	l.closed = true
 	l.dropConnection(ctx)
 }

@@ -14,6 +14,7 @@ import (
 const (
 	diskFull           = "53100"
 	tooManyConnections = "53300"
+	mustRejoin         = "KF010"
 )
 
 // trial is one attempt to confirm an outage. outage and ended are set before done is closed.
@@ -36,7 +37,7 @@ func (l *Lease) IsOutage(ctx context.Context, err error) bool {
 	switch {
 	case connecting && !FailedToConnect(err):
 		return false
-	case pgerr.Disconnected(err):
+	case pgerr.Disconnected(err), stateOf(err) == mustRejoin, connecting && stateOf(err) == tooManyConnections:
 		return true
 	case pgerr.Of(err) != pgerr.Outage:
 		return false

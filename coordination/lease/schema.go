@@ -24,6 +24,9 @@ var unguardedSQL string
 //go:embed sql/lease.sql
 var leaseSQL string
 
+//go:embed sql/rejoin.sql
+var rejoinSQL string
+
 //go:embed sql/silence.sql
 var silenceSQL string
 
@@ -33,5 +36,5 @@ var queries sqlfile.Queries
 // Source returns the SQL that defines the coordination schema's tables, the fence and the lease
 // functions, in the order in which it must be executed. journal.Build installs it.
 func Source() []string {
-	return []string{tablesSQL, earlierGuardsSQL, fenceSQL, unguardedSQL, sessionsSQL, leaseSQL, silenceSQL}
+	return []string{tablesSQL, earlierGuardsSQL, fenceSQL, unguardedSQL, sessionsSQL, leaseSQL, rejoinSQL, silenceSQL}
 }

@@ -25,9 +25,12 @@ type Watchdog struct {
 	exit    *time.Timer
 	stopped chan struct{}
 
-	// mu guards parts.
-	mu    sync.Mutex
-	parts map[string]part
+	// mu guards the fields below.
+	mu      sync.Mutex
+	parts   map[string]part
+	patient bool
+	// excused is the time of the last Excuse, and looked that of the last look at the parts.
+	excused, looked time.Time
 }
 
 // A watchdog leaves stateWatching only once, through Trip or Stop, whichever comes first.
@@ -98,6 +101,37 @@ func (w *Watchdog) Progress(name string, began time.Time) {
 	}
 }
 
+// BePatient makes the watchdog count a stall only from the last Excuse.
+func (w *Watchdog) BePatient() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.patient = true
+}
+
+// Excuse records that the database or a pool could not serve the process just now. The watchdog does the same when it
+// finds that the whole process was paused.
+func (w *Watchdog) Excuse() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.excused = time.Now()
+}
+
+// ExcusedWithin reports whether the last Excuse is more recent than d.
+func (w *Watchdog) ExcusedWithin(d time.Duration) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.notePause()
+	return !w.excused.IsZero() && time.Since(w.excused) < d
+}
+
+// notePause excuses a process in which the watchdog itself has missed several looks. The caller holds mu.
+func (w *Watchdog) notePause() {
+	const missedLooks = 5
+	if !w.looked.IsZero() && time.Since(w.looked) > missedLooks*w.timing.WatchdogTick {
+		w.excused = time.Now()
+	}
+}
+
 // Ages returns, for each part, how long ago its last successful operation started.
 func (w *Watchdog) Ages() map[string]time.Duration {
 	w.mu.Lock()
@@ -144,6 +178,11 @@ func (w *Watchdog) runOnce(context.Context) {
 func (w *Watchdog) stalled() (reason event.Reason, name string, age time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.notePause()
+	w.looked = time.Now()
+	if w.patient && time.Since(w.excused) <= w.timing.Watchdog {
+		return "", "", 0
+	}
 	for n, p := range w.parts {
 		if since := time.Since(p.last); since > w.timing.Watchdog && since > age {
 			reason, name, age = p.stalled, n, since

@@ -149,7 +149,7 @@ func Infrastructure(err error) bool {
 // RefusedWrite reports whether the fence refused a write, because the lease has ended or the
 // transaction is too old. It returns false for a failed lease check, which has the same SQLSTATEs.
 func RefusedWrite(pg *pgconn.PgError) bool {
-	return strings.HasPrefix(pg.Code, "KF") && (strings.Contains(pg.Where, "guard_write()") || strings.Contains(pg.Where, "record_session("))
+	return strings.HasPrefix(pg.Code, "KF") && pg.Code != "KF010" && (strings.Contains(pg.Where, "guard_write()") || strings.Contains(pg.Where, "record_session("))
 }
 
 // Unrecorded returns the reason why record_step() wrote no checkpoint, or "" for any other error.
@@ -185,6 +185,7 @@ func states() map[string]Class {
 	return map[string]Class{
 		"KF001": Fenced, "KF002": Fenced, "KF003": Fenced,
 		"KF004": Transient, // the transaction was too old, but the lease may be valid
+		"KF010": Outage,    // the lease is not lost, but its executor must rejoin first
 		"KF005": NotAWorker, "KF006": OtherApplication, "KF007": GuardsIncomplete, "KF008": CatalogMismatch,
 		"28000": Authentication, "28P01": Authentication,
 		"42501": Permission,

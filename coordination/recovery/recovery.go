@@ -35,6 +35,8 @@ type Config struct {
 	Blocking func(ctx context.Context) ([]uuid.UUID, error)
 	// Scanned is called after each successful scan, with the time at which the scan started.
 	Scanned func(began time.Time)
+	// Failed is called with the error of each scan that fails. It may be nil.
+	Failed func(error)
 	// Settle is coordination.Config.Settle. It may be nil.
 	Settle func(ctx context.Context, workflowID, name string) error
 }

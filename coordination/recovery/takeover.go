@@ -93,6 +93,9 @@ func (l *LostWorkers) RunOnce(ctx context.Context) error {
 	case err == nil:
 		l.config.Scanned(began)
 	case ctx.Err() == nil:
+		if l.config.Failed != nil {
+			l.config.Failed(err)
+		}
 		l.config.Log.Warn(ctx, event.Recovery, event.ScanFailed, event.Fault(err))
 	}
 	return err

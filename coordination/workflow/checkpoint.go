@@ -104,7 +104,7 @@ func (r *run) transact(fn func(journal.Tx) error) error {
 
 // retryJournal calls try, a journal operation that checks the claim, and retries it after temporary
 // database errors. After any other database error, or after Timing.HungWorkflow, it ends the
-// process. It returns nil, journal.ErrRecorded, errHistoryFull, or an error that ends the run.
+// process; see endProcess. A patient host waits for as long as an outage lasts. It returns nil, journal.ErrRecorded, errHistoryFull, or an error that ends the run.
 func (r *run) retryJournal(try func() error) error {
 	h, began := r.host, time.Now()
 	for wait := h.config.Timing.StepRetryFirst; r.sdk.Err() == nil; wait = min(2*wait, h.config.Timing.StepRetryCap) {
@@ -117,7 +117,7 @@ func (r *run) retryJournal(try func() error) error {
 			break
 		}
 		attrs := []slog.Attr{slog.String("workflow_id", r.WorkflowID), event.Fault(err)}
-		if !pgerr.Heals(err) || time.Since(began) > h.config.Timing.HungWorkflow {
+		if !pgerr.Heals(err) || time.Since(began) > h.config.Timing.HungWorkflow && (!h.config.Patient || pgerr.Of(err) != pgerr.Outage) {
 			return h.endProcess(r.sdk, event.CheckpointFailed, err, attrs...)
 		}
 		h.config.Log.Warn(r.sdk, event.Workflow, event.Infrastructure, attrs...)
@@ -146,10 +146,14 @@ func checkpointed[R any](r *run, name string, write func(number int) (journal.Re
 		return out, r.abortOn(nameMismatch(number, name, was))
 	}
 	record, found := r.past.Steps[number]
+	var written time.Time
 	if !found {
 		record, err = r.extend(number, name, write)
+		written = time.Now() // the step is over, so its checkpoint has followed its writes
 	}
-	delete(r.past.Steps, number)
+	if delete(r.past.Steps, number); err == nil {
+		r.fence.Recorded(number, written)
+	}
 	switch {
 	case err != nil:
 		return out, err

@@ -37,6 +37,9 @@ type HostConfig struct {
 	// Blame records that the process is ending because of this workflow, so that no other workflow
 	// loses an attempt.
 	Blame func(workflowID string)
+	// Patient makes a run end without an outcome, where an error of the database would otherwise end the process or use up
+	// a step's budget. Its workflow continues from the journal.
+	Patient bool
 	// Fence stops the writes of a run whose workflow has another. It may be nil.
 	Fence *runfence.Fence
 	// Failed records the step at which a workflow failed. It may be nil.
@@ -135,14 +138,30 @@ func (h *Host) Names() []string {
 
 // endProcess trips the watchdog. It blames the workflow of ctx, unless cause is a lost lease or a
 // database outage. It then blocks until ctx ends, because an error returned any earlier would be
-// recorded as the workflow's own failure.
+// recorded as the workflow's own failure. After a failed checkpoint, a patient host only discards the run.
 func (h *Host) endProcess(ctx context.Context, reason event.Reason, cause error, attrs ...slog.Attr) error {
+	if reason == event.CheckpointFailed && pgerr.Of(cause) != pgerr.Fenced && h.discard(ctx, attrs...) {
+		return errReplaced
+	}
 	h.config.Trip(reason, attrs...)
 	if r, class := runOf(ctx), pgerr.Of(cause); r != nil && class != pgerr.Fenced && class != pgerr.Outage {
 		h.config.Blame(r.WorkflowID)
 	}
 	<-ctx.Done()
 	return ctx.Err()
+}
+
+// discard ends the run of ctx if the host is patient, and reports whether it did. recovery.Claims then puts the
+// workflow back into its queue.
+func (h *Host) discard(ctx context.Context, attrs ...slog.Attr) bool {
+	r := runOf(ctx)
+	if !h.config.Patient || r == nil || r.fence == nil {
+		return false
+	}
+	r.fence.End()
+	_ = r.abortOn(errReplaced)
+	h.config.Log.Warn(ctx, event.Workflow, event.Infrastructure, attrs...)
+	return true
 }
 
 func pause(ctx context.Context, d time.Duration) error {

@@ -98,7 +98,10 @@ func Register[P, R any](rt Registrar, name string, fn func(ctx Context, in P) (R
 		case err == nil:
 			return r.succeed(out)
 		case h.isInfrastructureError(ctx, err):
-			return nil, h.endProcess(ctx, event.CheckpointFailed, err, slog.String("workflow_id", id), event.Fault(err))
+			if err = h.endProcess(ctx, event.CheckpointFailed, err, slog.String("workflow_id", id), event.Fault(err)); EndsRun(err) {
+				return noOutcome(err), nil
+			}
+			return nil, err
 		case isSDKError(err):
 			return nil, err // a conflict or a cancellation, which the SDK does not record
 		}

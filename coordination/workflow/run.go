@@ -263,7 +263,7 @@ func (h *Host) Running() (workflowIDs []string) {
 }
 
 // RanSince reports whether the workflow is running in this process, or ended a run here after
-// since. The host remembers runs for Timing.RunMemory, so since must not be older than that.
+// since, other than to wait or because it was discarded. The host remembers runs for Timing.RunMemory, so since must not be older than that.
 func (h *Host) RanSince(id string, since time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -272,7 +272,7 @@ func (h *Host) RanSince(id string, since time.Time) bool {
 			return true
 		}
 	}
-	return h.ended[id].at.After(since)
+	return h.ended[id].at.After(since) && !h.ended[id].toWait
 }
 
 // LeavesToWait blocks while the workflow is running in this process, and then reports whether its

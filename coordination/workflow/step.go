@@ -54,6 +54,8 @@ type step struct {
 	// fenced is set if the step consists of one fenced transaction, and so needs no separate check
 	// of the lease.
 	fenced bool
+	// away is set while the step is kept from running by an outage of the database.
+	away bool
 	// paused is how far the step's pauses have advanced the test kit's clock.
 	paused time.Duration
 	// runSpan is the span of the step's run, and span is its own. Both may be nil.
@@ -189,6 +191,7 @@ func execute[R any](ctx context.Context, s *step, fn func(context.Context) (R, e
 			return none, errTaken
 		}
 		s.calls.begin()
+		s.away = false
 		tried := time.Now()
 		out, err := call(ctx, limited, s, fn)
 		reason, longest := event.Infrastructure, timing.StepRetryCap
@@ -200,6 +203,7 @@ func execute[R any](ctx context.Context, s *step, fn func(context.Context) (R, e
 		case pgerr.Of(err) == pgerr.Fenced:
 			return none, s.host.endProcess(ctx, event.FenceRefused, err, s.attrs(err)...)
 		case s.host.isTemporary(ctx, err):
+			s.away = pgerr.Of(err) == pgerr.Outage
 		case !s.calls.retryable(err):
 			return out, err
 		default:
@@ -250,6 +254,7 @@ func (s *step) awaitLease(ctx, limited context.Context) error {
 		case pgerr.Of(err) == pgerr.Fenced:
 			return s.host.endProcess(ctx, event.LeaseLost, err, s.attrs(err)...)
 		case !logged:
+			s.away = true
 			s.host.config.Log.Warn(ctx, event.Workflow, event.Infrastructure, s.attrs(err)...)
 		}
 		if err := pause(limited, s.host.config.Timing.LeaseCheckRetry); err != nil {
@@ -263,6 +268,9 @@ func (s *step) awaitLease(ctx, limited context.Context) error {
 func (s *step) timeoutError(ctx context.Context, last error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
+	}
+	if s.away && s.host.discard(ctx, s.attrs(last)...) {
+		return errReplaced
 	}
 	return fmt.Errorf("step %s: %w of %s: %w", s.name, ErrStepBudget, s.budget, last)
 }

@@ -1,10 +1,12 @@
-// Package admission is the worker's half of the fence of an adopted database. It has each of an executor's sessions
-// admitted before its first use, so that a revocation finds the session and ends it. The database's half is
-// coordination/lease/sql/sessions.sql.
+// Package admission decides when each of an executor's sessions may write. Two conditions must hold before its first use:
 //
-// Two kinds of sessions are kept read-only instead: those on a standby, where nothing can be recorded, and all
-// sessions after a clean stop, when the application may still be answering reads. That costs round trips before each
-// statement. It does not stop a write that shares a round trip with BEGIN READ WRITE.
+//   - Its server is the one on which the executor has checked its runs; see server.go.
+//   - In an adopted database, the server has recorded the session, so that a revocation finds it and ends it. The database's
+//     half of that fence is coordination/lease/sql/sessions.sql.
+//
+// Until then the session is kept read-only, as on a standby. So are all sessions of an adopted database after a clean stop, when
+// the application may still be answering reads. That costs round trips before each statement. It does not stop a write that
+// shares a round trip with BEGIN READ WRITE.
 package admission
 
 import (
@@ -12,6 +14,7 @@ import (
 	_ "embed" // the queries
 	"errors"
 	"fmt"
+	"net"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -21,6 +24,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/coordination/sqlfile"
 	"github.com/kesita/platform/internal/startup"
 )
@@ -28,13 +32,26 @@ import (
 //go:embed queries.sql
 var queries sqlfile.Queries
 
-// Gate admits the sessions of one executor. It lets every session pass until Open is called, which never happens in a
-// database with separate logins.
+// Gate admits the sessions of one executor. It lets every session pass until Open is called.
 type Gate struct {
 	executor uuid.UUID
-	// control is nil until Open.
-	control  atomic.Pointer[pgxpool.Pool]
+	// holder is nil until Open.
+	holder   atomic.Pointer[Holder]
 	released atomic.Bool
+
+	// mu guards server, and the sessions that may write to it.
+	mu       sync.Mutex
+	server   Server
+	sessions []weak.Pointer[session]
+}
+
+// Holder is what a Gate needs from the executor's lease.
+type Holder struct {
+	// Control is a pool of the executor whose login may call all functions of the coordination schema. It is nil if
+	// triggers fence the database, so that no session needs to be recorded.
+	Control *pgxpool.Pool
+	// Visit tries to move the lease to a server that a session has reached. If that succeeds, it has called Gate.Arrive.
+	Visit func(ctx context.Context, server Server)
 }
 
 // gates has the gate of each executor for as long as a lease, a pool or a connection refers to it.
@@ -64,11 +81,14 @@ func forget(executor uuid.UUID) {
 	}
 }
 
-// Open begins the admissions, once the executor has its lease. Sessions that are already open are admitted before their
-// next use. control is a pool of the executor whose login may call all functions of the coordination schema.
-func (g *Gate) Open(control *pgxpool.Pool) { g.control.Store(control) }
+// Open begins the admissions, once the executor has its lease on server. Sessions that are already open are admitted
+// before their next use.
+func (g *Gate) Open(holder Holder, server Server) {
+	g.Arrive(server)
+	g.holder.Store(&holder)
+}
 
-// Release makes all sessions read-only, because the executor has given up its lease.
+// Release makes all sessions of an adopted database read-only, because the executor has given up its lease.
 func (g *Gate) Release() { g.released.Store(true) }
 
 // Keeper returns the tracer that each of the executor's pools needs.
@@ -78,14 +98,20 @@ func (g *Gate) Keeper() startup.Keeper { return startup.Keeper{Then: g.Admit, Fa
 type session struct {
 	gate           *Gate
 	pooled, exempt bool
-	// admitted is set once the database has recorded the session. standby is set while its server could not do that.
-	admitted, standby bool
+	// admitted is set once the session may write. held is set while it is kept read-only instead.
+	admitted, held bool
+	// server and socket are set when it is admitted.
+	server Server
+	socket net.Conn
 }
 
 const sessionKey = "kesita.admission"
 
-// fenced reports whether the session needs an admission.
-func (s *session) fenced() bool { return !s.exempt && s.gate.control.Load() != nil }
+// isReleased reports whether the session must stay read-only because its executor has stopped. Triggers make that unnecessary.
+func (s *session) isReleased() bool {
+	holder := s.gate.holder.Load()
+	return !s.exempt && holder != nil && holder.Control != nil && s.gate.released.Load()
+}
 
 type exemptKey struct{}
 
@@ -110,52 +136,69 @@ func (g *Gate) Admit(ctx context.Context, conn *pgconn.PgConn, renamed bool) err
 	if renamed && s.pooled {
 		s.admitted = false
 	}
-	if !s.fenced() || conn.TxStatus() == 'E' { // a failed transaction can only end
+	if s.exempt || s.gate.holder.Load() == nil || conn.TxStatus() == 'E' { // a failed transaction can only end
 		return nil
 	}
-	released := s.gate.released.Load()
-	if !s.admitted && !released {
+	if !s.admitted && !s.gate.released.Load() {
 		if err := s.admit(ctx, conn); err != nil {
 			return fmt.Errorf("admit session: %w", err)
 		}
 	}
-	if !s.admitted || released {
+	if s.held || s.isReleased() {
 		return conn.Exec(ctx, queries.Get("read_only")).Close()
 	}
 	return nil
 }
 
-// admit has the session recorded, unless its server is a standby. An open transaction would hide the record from a
-// revocation, so another session writes it in that case.
-func (s *session) admit(ctx context.Context, conn *pgconn.PgConn) (err error) {
-	idle := conn.TxStatus() == 'I'
-	if s.standby && !idle { // the transaction is read-only, even if the server has been promoted
+// admit sets admitted or held, unless it returns an error.
+func (s *session) admit(ctx context.Context, conn *pgconn.PgConn) error {
+	if s.held && conn.TxStatus() != 'I' { // the transaction is read-only, whatever has become of the server
 		return nil
 	}
-	result := conn.ExecParams(ctx, queries.Get("describe"), nil, nil, nil, nil).Read()
-	if result.Err != nil {
-		return result.Err
+	server, err := Identify(ctx, conn)
+	if err == nil && server != s.gate.Server() {
+		s.gate.holder.Load().Visit(ctx, server)
+	}
+	if err == nil && !s.gate.enter(s, server, conn.Conn()) {
+		err = errUnchecked
+	}
+	if err == nil {
+		err = s.record(ctx, conn)
+	}
+	if pg, refused := errors.AsType[*pgconn.PgError](err); errors.Is(err, errUnchecked) || refused && pgerr.Of(pg) == pgerr.Outage && !conn.IsClosed() {
+		s.held = true // reads may still work
+		return ctx.Err()
+	}
+	if err == nil && s.held {
+		err = conn.Exec(ctx, queries.Get("writable")).Close()
+		s.held = err != nil
+	}
+	s.admitted = err == nil
+	return err
+}
+
+var errUnchecked = errors.New("the lease has not been moved to this server")
+
+// record has an adopted database record the session. An open transaction would hide the record from a revocation, so another
+// session writes it in that case.
+func (s *session) record(ctx context.Context, conn *pgconn.PgConn) error {
+	control := s.gate.holder.Load().Control
+	if control == nil {
+		return nil
 	}
 	if s.pooled {
 		if err := conn.ExecParams(ctx, queries.Get("mark"), [][]byte{[]byte(s.gate.executor.String())}, nil, nil, nil).Read().Err; err != nil {
 			return err
 		}
 	}
-	standby, pid, started := string(result.Rows[0][0]) == "t", string(result.Rows[0][1]), string(result.Rows[0][2])
-	switch {
-	case standby:
-		s.standby = true
-		return nil
-	case idle:
-		err = conn.Exec(ctx, fmt.Sprintf(queries.Get("admit"), s.gate.executor, s.pooled)).Close()
-	default:
-		_, err = s.gate.control.Load().Exec(ctx, queries.Get("record"), s.gate.executor, pid, started, s.pooled)
+	if conn.TxStatus() == 'I' {
+		return conn.Exec(ctx, fmt.Sprintf(queries.Get("admit"), s.gate.executor, s.pooled)).Close()
 	}
-	if err == nil && s.standby {
-		err = conn.Exec(ctx, queries.Get("writable")).Close()
-		s.standby = err != nil
+	result := conn.ExecParams(ctx, queries.Get("describe"), nil, nil, nil, nil).Read()
+	if result.Err != nil {
+		return result.Err
 	}
-	s.admitted = err == nil
+	_, err := control.Exec(ctx, queries.Get("record"), s.gate.executor, string(result.Rows[0][0]), string(result.Rows[0][1]), s.pooled)
 	return err
 }
 
@@ -163,7 +206,7 @@ func (s *session) admit(ctx context.Context, conn *pgconn.PgConn) (err error) {
 func explain(conn *pgconn.PgConn, err error) {
 	const readOnly, leaseEnded = "25006", "KF002"
 	s, attached := conn.CustomData()[sessionKey].(*session)
-	if e, refused := errors.AsType[*pgconn.PgError](err); refused && e.Code == readOnly && attached && s.fenced() && s.gate.released.Load() {
+	if e, refused := errors.AsType[*pgconn.PgError](err); refused && e.Code == readOnly && attached && s.isReleased() {
 		e.Code, e.Message = leaseEnded, fmt.Sprintf("write refused: lease of executor %s was released", s.gate.executor)
 	}
 }

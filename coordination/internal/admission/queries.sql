@@ -1,8 +1,13 @@
 -- The statements of package admission. All but record and can_be_ended run with whatever login and role an application's pool has.
 
+-- name: identify
+-- When one of its processes dies, a server restarts without a new start time, but it does reset its statistics.
+select pg_catalog.pg_is_in_recovery(), extract(epoch from pg_catalog.pg_postmaster_start_time())::text,
+       extract(epoch from pg_catalog.pg_stat_get_bgwriter_stat_reset_time())::text
+
 -- name: describe
 -- The start has a form that does not depend on the session's DateStyle.
-select pg_catalog.pg_is_in_recovery(), pg_catalog.pg_backend_pid(), pg_catalog.to_json(workflow_coordination.session_start()) #>> '{}'
+select pg_catalog.pg_backend_pid(), pg_catalog.to_json(workflow_coordination.session_start()) #>> '{}'
 
 -- name: mark
 -- Takes the lock of session_mark(), as mark_session of package lease does. It identifies a pooled session while a statement changes its name.

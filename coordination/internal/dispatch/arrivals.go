@@ -25,6 +25,18 @@ func (a *arrivals) expect(claims []string) {
 	a.claimed = slices.Clone(claims)
 }
 
+// Expected returns the workflows of the latest claims. Their runs may not have begun yet.
+func (d *Dispatcher) Expected() (workflowIDs []string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, r := range d.runners {
+		r.arrivals.mu.Lock()
+		workflowIDs = append(workflowIDs, r.arrivals.claimed...)
+		r.arrivals.mu.Unlock()
+	}
+	return workflowIDs
+}
+
 // ended forgets the workflow whose outcome a statement with these arguments records.
 func (a *arrivals) ended(args []any) {
 	a.mu.Lock()

@@ -27,6 +27,8 @@ type Journal struct {
 	Queues   *Queues
 	Progress *Progress
 	Backlog  Backlog
+	// Failed is told of each platform fault.
+	Failed func(error)
 	// Launched is closed when the queue runner may begin.
 	Launched <-chan struct{}
 	// NoSchedules keeps the SDK from loading its schedules, so that this process fires none.
@@ -87,7 +89,7 @@ func (j Journal) TraceAcquireEnd(ctx context.Context, pool *pgxpool.Pool, data p
 func (j Journal) TraceQueryStart(ctx context.Context, conn *pgx.Conn, q pgx.TraceQueryStartData) context.Context {
 	ctx = noteClosed(j.Next.TraceQueryStart(ctx, conn, q), conn)
 	use := undocumented.UseOf(q.SQL, q.Args)
-	ctx = j.Progress.statementBegins(ctx, use, q.Args)
+	ctx = j.Progress.statementBegins(ctx, use, q)
 	switch statement := undocumented.Classify(q.SQL); {
 	case use == undocumented.Ending:
 		return j.ending(ctx, q.Args)
@@ -183,6 +185,7 @@ func (j Journal) hideProbeQueues(q pgx.TraceQueryStartData) {
 func (j Journal) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, q pgx.TraceQueryEndData) {
 	j.Next.TraceQueryEnd(ctx, conn, q)
 	j.Progress.statementEnds(ctx, q)
+	j.Progress.noteReliance(ctx, q)
 	j.Backlog.statementEnds(conn, q)
 	runfence.Done(conn)
 	if next, found := ctx.Value(sequelKey{}).(sequel); found && q.Err == nil {
@@ -200,6 +203,7 @@ func (j Journal) noteError(ctx context.Context, err error) {
 	if !pgerr.Infrastructure(err) || uninformative(ctx) {
 		return
 	}
+	j.Failed(err)
 	if _, inRun := j.Runs.runOf(ctx); !inRun {
 		return // the SDK's loops try again, and other callers get the error
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/internal/goroutine"
+	"github.com/kesita/platform/coordination/internal/runfence"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/timing"
 )
@@ -26,6 +27,8 @@ type Progress struct {
 	runs  *Runs
 	waits *Waits
 	holds holds
+	// fenceOf returns the run that a context belongs to, or nil.
+	fenceOf func(context.Context) *runfence.Run
 
 	// mu guards the fields below.
 	mu         sync.Mutex
@@ -45,7 +48,7 @@ type Idle struct {
 // NewProgress returns a Progress for the workflows that runs follows. It passes their waits on to
 // waits.
 func NewProgress(runs *Runs, waits *Waits) *Progress {
-	return &Progress{runs: runs, waits: waits, byWorkflow: map[string]*position{}}
+	return &Progress{runs: runs, waits: waits, fenceOf: runs.FenceOf, byWorkflow: map[string]*position{}}
 }
 
 // Idle returns the running workflows that are not inside a step. It also forgets workflows that
@@ -108,6 +111,8 @@ type stepStatement struct {
 	// purpose and goroutine are set for a StepLookup.
 	purpose   undocumented.Purpose
 	goroutine uint64
+	// sent is set if the statement writes the checkpoint.
+	sent time.Time
 }
 
 type stepKey struct{}
@@ -116,7 +121,8 @@ type stepKey struct{}
 type endedKey struct{}
 
 // statementBegins must be called before the statement's arguments are rewritten.
-func (p *Progress) statementBegins(ctx context.Context, use undocumented.Use, args []any) context.Context {
+func (p *Progress) statementBegins(ctx context.Context, use undocumented.Use, q pgx.TraceQueryStartData) context.Context {
+	args := q.Args
 	switch use {
 	case undocumented.StepLookup:
 		from := undocumented.CurrentLookup()
@@ -130,11 +136,29 @@ func (p *Progress) statementBegins(ctx context.Context, use undocumented.Use, ar
 		}
 		return context.WithValue(ctx, stepKey{}, lookup)
 	case undocumented.StepSuccess, undocumented.StepFailure:
-		return context.WithValue(ctx, stepKey{}, stepStatement{Step: undocumented.StepOf(args), use: use})
+		return context.WithValue(ctx, stepKey{}, stepStatement{Step: undocumented.StepOf(args), use: use, sent: time.Now()})
+	case undocumented.History:
+		if !undocumented.RecordsCall(q.SQL) {
+			return ctx
+		}
+		return context.WithValue(ctx, stepKey{}, stepStatement{Step: undocumented.Step{Number: undocumented.StepOf(args).Number}, sent: time.Now()})
 	case undocumented.Ending:
 		return context.WithValue(ctx, endedKey{}, undocumented.EndedWorkflow(args))
 	default:
 		return ctx
+	}
+}
+
+// noteReliance tells the run of ctx about a checkpoint that it has read or written, or about a write that one of its steps
+// has made through the SDK, such as a message.
+func (p *Progress) noteReliance(ctx context.Context, q pgx.TraceQueryEndData) {
+	if q.Err != nil || q.CommandTag.RowsAffected() == 0 {
+		return
+	}
+	if step, is := ctx.Value(stepKey{}).(stepStatement); is {
+		p.fenceOf(ctx).Recorded(step.Number, step.sent)
+	} else if !q.CommandTag.Select() && undocumented.InStep() {
+		p.fenceOf(ctx).Wrote()
 	}
 }
 

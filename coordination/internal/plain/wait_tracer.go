@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/kesita/platform/coordination/event"
+	"github.com/kesita/platform/coordination/internal/runfence"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/loop"
 	"github.com/kesita/platform/coordination/timing"
@@ -25,6 +26,10 @@ type WaitTracer struct {
 func NewWaitTracer(t timing.Timing, log *event.Log, note NoteWaits) *WaitTracer {
 	waits := NewWaits(t, log, note)
 	progress := NewProgress(NewRuns(Config{Timing: t, Log: log}), waits)
+	progress.fenceOf = func(ctx context.Context) *runfence.Run {
+		run, _ := runfence.From(ctx)
+		return run
+	}
 	forgetEnded := loop.New(loop.Every(t.Summary), func(context.Context) { progress.Idle() })
 	return &WaitTracer{Group: loop.Group{waits, forgetEnded}, progress: progress}
 }
@@ -46,11 +51,12 @@ func (*WaitTracer) TraceAcquireEnd(context.Context, *pgxpool.Pool, pgxpool.Trace
 
 // TraceQueryStart implements pgx.QueryTracer.
 func (w *WaitTracer) TraceQueryStart(ctx context.Context, _ *pgx.Conn, q pgx.TraceQueryStartData) context.Context {
-	return w.progress.statementBegins(ctx, undocumented.UseOf(q.SQL, q.Args), q.Args)
+	return w.progress.statementBegins(ctx, undocumented.UseOf(q.SQL, q.Args), q)
 }
 
 // TraceQueryEnd implements pgx.QueryTracer.
 func (w *WaitTracer) TraceQueryEnd(ctx context.Context, _ *pgx.Conn, q pgx.TraceQueryEndData) {
+	w.progress.noteReliance(ctx, q)
 	if ctx.Value(stepKey{}) != nil || ctx.Value(endedKey{}) != nil {
 		w.progress.statementEnds(ctx, q)
 	}

@@ -53,6 +53,8 @@ type Fence struct {
 	// function has returned may still have a parallel step or another goroutine that writes.
 	mu     sync.Mutex
 	latest map[string]weak.Pointer[Run]
+	// strayWrite is when a step last may have written with a context that belongs to no run. mu guards it too.
+	strayWrite time.Time
 }
 
 // New returns a Fence. Call Close when it is no longer needed.
@@ -80,15 +82,16 @@ type Run struct {
 	// quiet is closed when the run has been ended, and neither it nor an earlier run has a session.
 	quiet chan struct{}
 
-	// mu guards sessions, and the change of ended.
+	// mu guards the fields below, and the change of ended.
 	mu       sync.Mutex
 	sessions map[uint32]Session
+	reliance
 }
 
 // Begin registers a new run of the workflow, and ends the previous one. onEnd is called when the
 // new run is ended, before any of its statements is refused. It may be nil, and must not call End.
 func (f *Fence) Begin(workflowID string, onEnd func()) *Run {
-	r := &Run{WorkflowID: workflowID, fence: f, onEnd: onEnd, quiet: make(chan struct{})}
+	r := &Run{WorkflowID: workflowID, fence: f, onEnd: onEnd, quiet: make(chan struct{}), reliance: reliance{covered: time.Now()}}
 	own := weak.Make(r)
 	f.mu.Lock()
 	earlier := f.latest[workflowID].Value()

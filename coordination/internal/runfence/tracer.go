@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -123,6 +124,8 @@ func (refused) Err() error { return ErrEnded }
 type Tracer struct {
 	// RunOf returns the run that a context belongs to, or nil.
 	RunOf func(ctx context.Context) *Run
+	// Writes is set for a pool of the application. The runs of that Fence then learn when their steps have written.
+	Writes *Fence
 }
 
 // TraceAcquireStart implements pgxpool.AcquireTracer.
@@ -161,40 +164,55 @@ func acquiredByDatabaseSQL() bool {
 }
 
 // TraceRelease implements pgxpool.ReleaseTracer.
-func (Tracer) TraceRelease(_ *pgxpool.Pool, data pgxpool.TraceReleaseData) {
+func (t Tracer) TraceRelease(_ *pgxpool.Pool, data pgxpool.TraceReleaseData) {
+	t.released(data.Conn)
 	delete(data.Conn.PgConn().CustomData(), keptKey)
 	Done(data.Conn)
 }
 
 // TraceQueryStart implements pgx.QueryTracer.
-func (t Tracer) TraceQueryStart(ctx context.Context, conn *pgx.Conn, _ pgx.TraceQueryStartData) context.Context {
-	return Admit(ctx, conn, t.RunOf(ctx))
+func (t Tracer) TraceQueryStart(ctx context.Context, conn *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
+	ctx = Admit(ctx, conn, t.RunOf(ctx))
+	if t.Writes != nil {
+		t.begins(conn, effectOf(data.SQL))
+	}
+	return ctx
 }
 
 // TraceQueryEnd implements pgx.QueryTracer.
-func (Tracer) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, _ pgx.TraceQueryEndData) {
+func (t Tracer) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, data pgx.TraceQueryEndData) {
+	t.ends(conn, data.Err)
 	finish(ctx, conn)
 }
 
 // TraceBatchStart implements pgx.BatchTracer.
-func (t Tracer) TraceBatchStart(ctx context.Context, conn *pgx.Conn, _ pgx.TraceBatchStartData) context.Context {
-	return Admit(ctx, conn, t.RunOf(ctx))
+func (t Tracer) TraceBatchStart(ctx context.Context, conn *pgx.Conn, data pgx.TraceBatchStartData) context.Context {
+	ctx, effect := Admit(ctx, conn, t.RunOf(ctx)), reads
+	if slices.ContainsFunc(data.Batch.QueuedQueries, func(q *pgx.QueuedQuery) bool { return effectOf(q.SQL) != reads }) {
+		effect = writes
+	}
+	t.begins(conn, effect)
+	return ctx
 }
 
 // TraceBatchQuery implements pgx.BatchTracer.
 func (Tracer) TraceBatchQuery(context.Context, *pgx.Conn, pgx.TraceBatchQueryData) {}
 
 // TraceBatchEnd implements pgx.BatchTracer.
-func (Tracer) TraceBatchEnd(ctx context.Context, conn *pgx.Conn, _ pgx.TraceBatchEndData) {
+func (t Tracer) TraceBatchEnd(ctx context.Context, conn *pgx.Conn, data pgx.TraceBatchEndData) {
+	t.ends(conn, data.Err)
 	finish(ctx, conn)
 }
 
 // TraceCopyFromStart implements pgx.CopyFromTracer.
 func (t Tracer) TraceCopyFromStart(ctx context.Context, conn *pgx.Conn, _ pgx.TraceCopyFromStartData) context.Context {
-	return Admit(ctx, conn, t.RunOf(ctx))
+	ctx = Admit(ctx, conn, t.RunOf(ctx))
+	t.begins(conn, writes)
+	return ctx
 }
 
 // TraceCopyFromEnd implements pgx.CopyFromTracer.
-func (Tracer) TraceCopyFromEnd(ctx context.Context, conn *pgx.Conn, _ pgx.TraceCopyFromEndData) {
+func (t Tracer) TraceCopyFromEnd(ctx context.Context, conn *pgx.Conn, data pgx.TraceCopyFromEndData) {
+	t.ends(conn, data.Err)
 	finish(ctx, conn)
 }

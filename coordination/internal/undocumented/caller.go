@@ -45,3 +45,20 @@ func FunctionOf(frame string) (name string, inSDK bool) {
 	}
 	return name[:strings.IndexAny(name, "[:")], true // without type arguments and line
 }
+
+// InStep reports whether the caller runs on the goroutine of a step, of either API. It relies on the names of two functions.
+// If they changed, the writes that a step makes without its context would not be checked after a fail-over.
+func InStep() bool {
+	return steps.ofCaller(func(frames *runtime.Frames) bool {
+		for more := true; more; {
+			var frame runtime.Frame
+			frame, more = frames.Next()
+			if strings.HasSuffix(frame.Function, "dbos.executeStepWithRetry") || strings.Contains(frame.Function, "coordination/workflow.encoding[") {
+				return true
+			}
+		}
+		return false
+	})
+}
+
+var steps stackMemo[bool] //nolint:gochecknoglobals // a cache of what follows from the program's code

@@ -79,6 +79,11 @@ func UseOf(sql string, args []any) Use {
 	return OtherUse
 }
 
+// RecordsCall reports whether a History writes a checkpoint, as for the start of a child or a patch. StepOf has its number.
+func RecordsCall(sql string) bool {
+	return strings.HasPrefix(sql, "INSERT INTO") && strings.Contains(sql, "(workflow_uuid, function_id, function_name") && strings.Contains(sql, "VALUES ($1, $2,")
+}
+
 // isCancelling leaves out the search for workflows that have timed out, which names none.
 func isCancelling(sql string, args []any) bool {
 	return argument[dbos.WorkflowStatusType](args, 0) == dbos.WorkflowStatusCancelled && len(Cancelled(args)) > 0 &&

@@ -6,7 +6,7 @@ import (
 )
 
 // stackDepth is the most frames that a stackMemo looks at.
-const stackDepth = 40
+const stackDepth = 64
 
 // stackMemo remembers an answer for each call stack. Finding the names of a stack's functions takes longer than reading
 // the stack, and the SDK's statements come from few places. The zero value is ready for use.

@@ -26,13 +26,13 @@ select r.condition, case when r.place <= $1::bigint then r.workflow_id end as wo
 
 -- name: lost
 -- The $2 latest leases that ended without a release within the last $1 milliseconds. A lease that
--- nobody has revoked yet counts from its expiry.
+-- nobody has revoked yet counts from its expiry, unless its executor may still renew it.
 select l.executor_id, coalesce(l.host, '') as host, l.lost_at
   from (select e.executor_id, e.host, e.revoked_at as lost_at from workflow_coordination.executor e
          where e.state = 'revoked' and e.revoked_at > now() - $1::bigint * interval '1 millisecond'
         union all
         select e.executor_id, e.host, e.expires_at from workflow_coordination.executor e
-         where e.state = 'active' and e.expires_at between now() - $1::bigint * interval '1 millisecond' and now()) l
+         where e.state = 'active' and not to_jsonb(e) @> '{"patient": true}' and e.expires_at between now() - $1::bigint * interval '1 millisecond' and now()) l
  order by l.lost_at desc limit $2::bigint
 
 -- name: connections

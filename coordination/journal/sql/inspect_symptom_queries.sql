@@ -34,7 +34,7 @@ select 'warning' as severity, p.queue_name as object, 1::bigint as count,
 
 -- name: expired_executor
 -- An expired executor that has not been revoked. This is an error if it has a live peer and expired
--- more than @overdue lease lengths ago.
+-- more than @overdue lease lengths ago. A patient executor that is connected and holds no work is only paused.
 with expired as (
     select e.executor_id, e.lease_ms, floor(extract(epoch from clock_timestamp() - e.expires_at) * 1000)::bigint as age_ms, exists (
                select from workflow_coordination.executor l
@@ -43,6 +43,10 @@ with expired as (
            (select min(t.gid) from pg_prepared_xacts t -- older schemas lack the column disconnected_at
              where t.database = current_database() and t.prepared between e.registered_at and (to_jsonb(e) ->> 'disconnected_at')::timestamptz) as prepared
       from workflow_coordination.executor e where e.state = 'active' and e.expires_at <= clock_timestamp()
+       and not (to_jsonb(e) @> '{"patient": true, "vanished": null, "culprits": null}'
+                and exists (select from pg_stat_activity s where s.application_name = 'kesita:' || e.executor_id)
+                and not exists (select from dbos.workflow_status w where w.status = 'PENDING' and w.executor_id = e.executor_id::text
+                                   and w.workflow_uuid <> 'kesita-probe-' || e.executor_id))
 )
 select case when e.peer and e.age_ms > e.lease_ms * @overdue::float8 then 'error' else 'warning' end as severity,
        e.executor_id::text as object, coalesce(t.transactions, 0) as count, e.age_ms,

@@ -42,7 +42,7 @@ $$;
 
 -- operator_expire ends a lease at once. recover_executor can then move its work. A valid lease
 -- needs p_force. No key column changes, so a busy executor cannot delay this. From the commit on,
--- guards refuse its writes, and none of its sessions is admitted.
+-- guards refuse its writes, none of its sessions is admitted, and the lease cannot be renewed.
 --
 -- The result is expired, ended (it was already revoked or released), live (p_force is needed) or
 -- unknown.
@@ -63,6 +63,7 @@ begin
         end if;
         update workflow_coordination.executor e set expires_at = clock_timestamp() where e.executor_id = p_executor;
     end if;
+    update workflow_coordination.executor e set patient = false where e.executor_id = p_executor and e.patient;
     perform workflow_coordination.note_change(1);
     return 'expired';
 end

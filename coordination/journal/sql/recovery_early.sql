@@ -51,7 +51,7 @@ end
 $$;
 
 -- expire_silent ends the lease of an executor that has fallen silent, if that executor allows it, and
--- returns whether it did. The takeover is a second transaction, because the caller must first end the
+-- returns whether it did. An idle executor keeps its lease, because there is nothing to take over. The takeover is a second transaction, because the caller must first end the
 -- executor's sessions, and their open writes with them.
 -- Locks: the scanner's lease FOR KEY SHARE, then as in expire_early.
 create or replace function workflow_coordination.expire_silent(p_scanner uuid, p_lost uuid, p_max_attempts integer, p_claim_ceiling integer) returns boolean
@@ -59,7 +59,8 @@ language plpgsql security definer set search_path = pg_catalog, pg_temp set enab
 declare
     own constant workflow_coordination.executor := workflow_coordination.hold_lease(p_scanner);
 begin
-    if not exists (select from workflow_coordination.executor e where e.executor_id = p_lost and e.silence_ms is not null) then
+    if not exists (select from workflow_coordination.executor e where e.executor_id = p_lost and e.silence_ms is not null)
+       or workflow_coordination.is_idle(p_lost) then
         return false;
     end if;
     return workflow_coordination.expire_early(own, p_lost, p_max_attempts, p_claim_ceiling);

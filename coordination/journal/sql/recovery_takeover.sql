@@ -40,7 +40,7 @@ $$;
 -- recovery_candidates returns at most p_limit executors of the scanner's application that need a
 -- takeover:
 --
---   - those whose lease has expired, or was granted on another timeline of the server;
+--   - those whose lease has expired, or was granted on another server, unless is_spared() says otherwise;
 --   - those that have ended but still own pending work or a private queue, because a row was locked
 --     during their takeover, or because a frozen process made a late claim.
 --
@@ -68,7 +68,7 @@ begin
          where e.state <> 'active' and e.executor_id = any (array(select workflow_coordination.executor_of(o.id) from owner o))
         union all
         select e.* from workflow_coordination.executor e
-         where e.state = 'active' and (e.expires_at <= clock_timestamp() or e.timeline <> own.timeline)
+         where e.state = 'active' and (e.expires_at <= clock_timestamp() or e.timeline <> own.timeline) and not workflow_coordination.is_spared(own, e)
     )
     select l.executor_id from lost l
      where l.application_name = own.application_name
@@ -80,8 +80,8 @@ $$;
 -- owner of the database.
 --
 -- Which workflows lose an attempt depends on how the executor ended. After a clean stop, none does.
--- If it exited by itself and named culprits, only those do. Otherwise the cause is unknown; see
--- assess_claims.
+-- If it exited by itself and named culprits, only those do. None does if it met an outage of the
+-- database. Otherwise the cause is unknown; see assess_claims.
 --
 -- The workflows keep their version, whatever that of the scanner. After a stop, they go to the newest
 -- workers; see recovery_stop.sql.
@@ -116,7 +116,8 @@ begin
         return next; return;
     end if;
     cause := lost.state;
-    if lost.state = 'active' and lost.expires_at > clock_timestamp() and (lost.timeline = workflow_coordination.timeline()) is not false then
+    if lost.state = 'active' and lost.expires_at > clock_timestamp() and (lost.timeline = workflow_coordination.timeline()) is not false
+       or not by_owner and workflow_coordination.is_spared(own, lost) then
         outcome := 'alive'; return next; return;
     end if;
     if lost.admits_sessions and (lost.state <> 'revoked' or lost.disconnected_at is null) and not workflow_coordination.disconnect(lost) then
@@ -140,7 +141,7 @@ begin
     if cause = 'released' or lost.culprits = '{}' then
         perform workflow_coordination.reserve(pending, lost, clock_timestamp() - lost.heartbeat_at, true, '0', lost.lease_ms / 15 * interval '1 ms'); -- one scan
     end if;
-    blamed := case when cause = 'released' then '{}' else lost.culprits end;
+    blamed := case when cause = 'released' or lost.culprits is null and workflow_coordination.met_outage(lost) then '{}' else lost.culprits end;
     -- A lease that was ended by a guess costs no last attempt. The guess was made only because there
     -- was none to lose, but a write that had been admitted may have changed that since.
     if lost.vanished is not null and blamed is null then

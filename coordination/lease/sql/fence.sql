@@ -14,40 +14,18 @@
 --   KF007  guards incomplete
 --   KF008  journal or schema not supported
 --   KF009  checkpoint not written
+--   KF010  lease must be rejoined first
 
--- timeline() identifies the history that this server writes, and is null on a standby. It changes
--- when a standby is promoted or a backup is restored. Commits may then be missing that a worker
--- still remembers: the worker believes that a step is done whose effect and checkpoint are gone. A
--- lease is therefore valid only on the timeline that granted it.
+-- timeline() identifies the running server by the time of its start, and is null on a standby. After a
+-- restart, a promotion or a restore, commits may be missing that a worker still remembers: the worker
+-- believes that a step is done whose effect and checkpoint are gone. A lease is therefore valid only on
+-- the server that granted it, until its worker has checked its runs; see rejoin.sql.
 --
--- Aurora does not let us read PostgreSQL's timeline, and on Neon it is always 1. There, and
--- wherever the functions fail, the start time of the server takes its place. That is stricter: a
--- promotion or a restore always leads to another server process, but so does a plain restart, which
--- then also ends every lease.
---
--- The function is volatile and has no SET clause, so that PostgreSQL inlines it into the guard,
--- which runs at every write. It runs with the rights and the search_path of its callers, which are
--- all functions of this schema.
-do $do$
-declare
-    has_timeline boolean := to_regproc('aurora_version') is null and current_setting('neon.timeline_id', true) is null;
-begin
-    begin
-        perform pg_walfile_name(pg_current_wal_lsn());
-    exception when others then
-        has_timeline := false;
-    end;
-    if has_timeline then
-        create or replace function workflow_coordination.timeline() returns text language sql as $$
-            select case when not pg_is_in_recovery() then left(pg_walfile_name(pg_current_wal_lsn()), 8) end
-        $$;
-    else
-        create or replace function workflow_coordination.timeline() returns text language sql as $$
-            select case when not pg_is_in_recovery() then 'started ' || extract(epoch from pg_postmaster_start_time())::text end
-        $$;
-    end if;
-end
-$do$;
+-- The function has no SET clause, so that PostgreSQL inlines it into the guard, which runs at every
+-- write. It runs with the rights and the search_path of its callers, which are all functions of this schema.
+create or replace function workflow_coordination.timeline() returns text language sql as $$
+    select case when not pg_is_in_recovery() then 'started ' || extract(epoch from pg_postmaster_start_time())::text end
+$$;
 
 -- session_mark is the key of the shared advisory lock that identifies an executor's sessions, even
 -- those that have changed their application_name; see lost_sessions(). It is inlined.
@@ -168,9 +146,11 @@ begin
     elsif held.state <> 'active' then
         raise exception 'write refused: lease of executor % was %', p_executor, held.state using errcode = 'KF002';
     elsif held.expires_at > clock_timestamp() and held.timeline <> workflow_coordination.timeline() then
-        raise exception 'write refused: lease of executor % was granted before a promotion or a restore', p_executor using errcode = 'KF002';
+        raise exception 'write refused: lease of executor % was granted before a promotion, a restore or a restart', p_executor
+            using errcode = case when held.rejoins then 'KF010' else 'KF002' end;
     end if;
-    raise exception 'write refused: lease of executor % expired', p_executor using errcode = 'KF001';
+    raise exception 'write refused: lease of executor % expired', p_executor
+        using errcode = case when workflow_coordination.may_rejoin(held) then 'KF010' else 'KF001' end;
 end
 $$;
 

@@ -5,7 +5,8 @@
 -- expiry by waiting for a lock.
 
 -- register_executor starts the lease of a new executor. The setting kesita.admits_sessions says that it
--- has its sessions admitted in an adopted database. Any other executor needs the triggers.
+-- has its sessions admitted in an adopted database. Any other executor needs the triggers. The setting
+-- kesita.rejoins is "on" or "patient" for an executor that can rejoin.
 -- Locks: for such an executor, the application's row FOR SHARE, which waits for the removal of the triggers.
 create or replace function workflow_coordination.register_executor(
     p_executor uuid, p_application text, p_version text, p_lease_ms bigint, p_transaction_ms bigint,
@@ -14,6 +15,7 @@ language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
     adopted constant boolean := exists (select from workflow_coordination.application a where a.adoption is not null);
     admits constant boolean := adopted and current_setting('kesita.admits_sessions', true) is not distinct from 'on';
+    rejoins constant text := coalesce(current_setting('kesita.rejoins', true), '');
     owner_application text;
     at timestamptz;
 begin
@@ -31,16 +33,16 @@ begin
     end if;
     perform workflow_coordination.advance_sequences();
     at := clock_timestamp();
-    insert into workflow_coordination.executor (executor_id, application_name, application_version, worker_login, any_login, admits_sessions,
+    insert into workflow_coordination.executor (executor_id, application_name, application_version, worker_login, any_login, admits_sessions, rejoins, patient,
         build_version, build_revision, lease_ms, transaction_ms, timeline, registered_at, heartbeat_at, expires_at)
-    values (p_executor, p_application, p_version, session_user, adopted, admits, p_build_version, p_build_revision,
+    values (p_executor, p_application, p_version, session_user, adopted, admits, rejoins <> '', rejoins = 'patient', p_build_version, p_build_revision,
         p_lease_ms, p_transaction_ms, workflow_coordination.timeline(), at, at, at + make_interval(secs => p_lease_ms / 1000.0));
     return at + make_interval(secs => p_lease_ms / 1000.0);
 end
 $$;
 
 -- renew_executor extends a lease that is active, has not expired, and was granted on the current
--- timeline. It returns the new expiry, or null if the lease is lost for good.
+-- server. It returns the new expiry, or null. Only rejoin_executor() can then still save the lease.
 -- Locks: the executor's row FOR NO KEY UPDATE, which does not conflict with the guard's lock.
 create or replace function workflow_coordination.renew_executor(p_executor uuid) returns timestamptz
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
@@ -95,7 +97,7 @@ end
 $$;
 
 -- check_lease returns the remaining milliseconds of a valid lease, and otherwise raises KF001,
--- KF002 or KF003. It takes no lock. On a standby it always raises 25006, because the row there may
+-- KF002, KF003 or KF010. It takes no lock. On a standby it always raises 25006, because the row there may
 -- be stale.
 create or replace function workflow_coordination.check_lease(p_executor uuid) returns bigint
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$

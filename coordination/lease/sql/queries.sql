@@ -1,12 +1,17 @@
 -- The statements with which a worker manages its lease and verifies the fence.
 
 -- name: register
--- The second result says whether the executor must have its sessions admitted.
-select workflow_coordination.register_executor($1, $2, $3, $4, $5, $6, $7), (select a.adoption is not null from workflow_coordination.application a)
-  from pg_catalog.set_config('kesita.admits_sessions', 'on', true)
+-- The second result says whether the executor must have its sessions admitted. The last two identify the server, as in package admission.
+select workflow_coordination.register_executor($1, $2, $3, $4, $5, $6, $7), (select a.adoption is not null from workflow_coordination.application a),
+       extract(epoch from pg_catalog.pg_postmaster_start_time())::text, coalesce(extract(epoch from pg_catalog.pg_stat_get_bgwriter_stat_reset_time())::text, '')
+  from pg_catalog.set_config('kesita.admits_sessions', 'on', true) admits,
+       pg_catalog.set_config('kesita.rejoins', case when $8 then 'patient' else 'on' end, true) rejoins
 
 -- name: renew
 select workflow_coordination.renew_executor($1)
+
+-- name: rejoin
+select found_expiry, new_expiry from workflow_coordination.rejoin_executor($1, $2)
 
 -- name: release
 select workflow_coordination.release_executor($1)

@@ -23,13 +23,13 @@ $$;
 
 -- record_session admits the session p_pid, or raises the errors of check_lease(). It also deletes the rows of
 -- sessions that have ended. It must run at READ COMMITTED, and commit before the session writes.
--- Locks: the executor's row FOR KEY SHARE, but only if its lease is valid. An executor that keeps reconnecting
--- can therefore not delay its revocation.
+-- Locks: the executor's row FOR KEY SHARE, but only if its lease is valid or may be rejoined. Any other executor that
+-- keeps reconnecting can therefore not delay its revocation.
 create or replace function workflow_coordination.record_session(p_executor uuid, p_pid integer, p_started timestamptz, p_pooled boolean) returns void
 language plpgsql security definer set search_path = pg_catalog, pg_temp set jit = off as $$
 begin
     perform from workflow_coordination.executor e
-      where e.executor_id = p_executor and e.state = 'active' and e.expires_at > clock_timestamp()
+      where e.executor_id = p_executor and e.state = 'active' and (e.expires_at > clock_timestamp() or workflow_coordination.may_rejoin(e))
         and (e.timeline = workflow_coordination.timeline()) is not false for key share;
     if not found then
         perform workflow_coordination.refuse(p_executor);

@@ -67,7 +67,7 @@ create table if not exists workflow_coordination.executor (
     expires_at timestamptz not null,
     released_at timestamptz,
     revoked_at timestamptz,
-    -- The value of timeline() when the lease was granted.
+    -- The value of timeline() when the lease was granted, or last rejoined.
     timeline text,
     -- The names of the workflows that it can run, and the IDs of those because of which it exited.
     workflows text[],
@@ -92,6 +92,12 @@ create table if not exists workflow_coordination.executor (
     -- Whether it has its sessions admitted, and when a takeover first found none of them left; see sessions.sql.
     admits_sessions boolean not null default false,
     disconnected_at timestamptz,
+    -- Whether it can move its lease to a server that has restarted, and may renew it after it has run out; see rejoin.sql.
+    rejoins boolean not null default false,
+    patient boolean not null default false,
+    -- When it last rejoined, and since when it had then been unable to use the database.
+    returned_at timestamptz,
+    away_since timestamptz,
     constraint executor_state_is_key unique (executor_id, state)
 ) with (fillfactor = 50);
 
@@ -245,6 +251,15 @@ begin
     end if;
     if not exists (select from pg_attribute a where a.attrelid = 'workflow_coordination.executor'::regclass and a.attname = 'admits_sessions') then
         alter table workflow_coordination.executor add column admits_sessions boolean not null default false, add column disconnected_at timestamptz;
+    end if;
+    if not exists (select from pg_attribute a where a.attrelid = 'workflow_coordination.executor'::regclass and a.attname = 'rejoins') then
+        alter table workflow_coordination.executor add column rejoins boolean not null default false, add column patient boolean not null default false,
+            add column returned_at timestamptz, add column away_since timestamptz;
+        -- The earlier timeline() returned PostgreSQL's number. The leases that are valid by it stay valid.
+        if to_regproc('workflow_coordination.timeline') is not null then
+            update workflow_coordination.executor e set timeline = 'started ' || extract(epoch from pg_postmaster_start_time())::text
+             where e.state = 'active' and e.timeline = workflow_coordination.timeline();
+        end if;
     end if;
     if not exists (select from pg_trigger t where t.tgrelid = 'workflow_coordination.application'::regclass and t.tgname = 'refuse_older') then
         create trigger refuse_older before insert on workflow_coordination.application for each row

@@ -1,0 +1,77 @@
+package admission
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+	"slices"
+	"weak"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// Server identifies a PostgreSQL server from one start to the next. Whenever it changes, commits may have been lost.
+type Server struct {
+	// Started is when the server was started, and Reset when it last reset its statistics.
+	Started, Reset string
+}
+
+// Identify returns the server of a session. For a standby, it returns the error that a write would get.
+func Identify(ctx context.Context, conn *pgconn.PgConn) (Server, error) {
+	result := conn.ExecParams(ctx, queries.Get("identify"), nil, nil, nil, nil).Read()
+	switch {
+	case result.Err != nil:
+		return Server{}, result.Err
+	case string(result.Rows[0][0]) == "t":
+		return Server{}, &pgconn.PgError{Severity: "ERROR", Code: "25006", Message: "the server is a standby"}
+	}
+	return Server{Started: string(result.Rows[0][1]), Reset: string(result.Rows[0][2])}, nil
+}
+
+// Server returns the server to which the executor's sessions may write. It is zero between Leave and Arrive.
+func (g *Gate) Server() Server {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.server
+}
+
+// Leave admits no more sessions, and closes the connections to any server that was not started at the same time as next.
+// A former primary may hang, or may still accept writes that its successor never gets.
+func (g *Gate) Leave(next Server) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.server = Server{}
+	g.sessions = slices.DeleteFunc(g.sessions, func(one weak.Pointer[session]) bool {
+		s := one.Value()
+		if s == nil || s.server.Started == next.Started {
+			return s == nil
+		}
+		socket := s.socket
+		if secured, is := socket.(*tls.Conn); is { // closing TLS itself would wait to say goodbye
+			socket = secured.NetConn()
+		}
+		_ = socket.Close()
+		return true
+	})
+}
+
+// Arrive lets sessions write to a server.
+func (g *Gate) Arrive(server Server) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.server = server
+}
+
+// enter reports whether a session on this server may write, and if so remembers it for Leave.
+func (g *Gate) enter(s *session, server Server, socket net.Conn) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if server != g.server {
+		return false
+	}
+	if s.socket == nil {
+		g.sessions = append(slices.DeleteFunc(g.sessions, func(one weak.Pointer[session]) bool { return one.Value() == nil }), weak.Make(s))
+	}
+	s.server, s.socket = server, socket
+	return true
+}

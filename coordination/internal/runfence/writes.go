@@ -1,0 +1,75 @@
+package runfence
+
+import (
+	"errors"
+	"net"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/kesita/platform/coordination/internal/undocumented"
+	"github.com/kesita/platform/coordination/pgerr"
+)
+
+// The keys of a connection's custom data.
+const (
+	// effectKey has the effect of the latest statement since the connection was acquired.
+	effectKey = "kesita.run.effect"
+	// warnedKey is set when the server has announced that it is ending the session.
+	warnedKey = "kesita.run.warned"
+)
+
+// HearWarnings makes a connection remember that the server has ended it because another process crashed, or for an
+// immediate shutdown. The server says that in a notice. The connection of a process that crashes just breaks.
+func HearWarnings(config *pgconn.Config) {
+	next := config.OnNotice
+	config.OnNotice = func(conn *pgconn.PgConn, notice *pgconn.Notice) {
+		if notice.Code == "57P01" || notice.Code == "57P02" {
+			conn.CustomData()[warnedKey] = true
+		}
+		if next != nil {
+			next(conn, notice)
+		}
+	}
+}
+
+// begins notes what a use of one of the application's connections may do. It is noted at its start, because its end
+// may come only after the check of the runs, and again at its end, because that is when it commits.
+func (t Tracer) begins(conn *pgx.Conn, e effect) {
+	if t.Writes != nil {
+		conn.PgConn().CustomData()[effectKey] = e
+		t.noteEffect(conn, e)
+	}
+}
+
+// ends must be called before the connection is separated from its run.
+func (t Tracer) ends(conn *pgx.Conn, err error) {
+	data := conn.PgConn().CustomData()
+	if e, noted := data[effectKey].(effect); noted {
+		t.noteEffect(conn, e)
+	}
+	if broke, is := errors.AsType[*pgerr.ConnectionError](err); is && !broke.Timeout() && !errors.Is(err, net.ErrClosed) && data[warnedKey] == nil {
+		holderOf(conn).cut()
+	}
+}
+
+func (t Tracer) noteEffect(conn *pgx.Conn, e effect) {
+	switch run := holderOf(conn); {
+	case e == reads:
+	case run == nil && undocumented.InStep():
+		t.Writes.wroteWithoutRun()
+	case e == commits:
+		run.committed()
+	default:
+		run.Wrote()
+	}
+}
+
+// released notes a connection that a run has acquired and used only through pgconn, which has no tracer.
+func (t Tracer) released(conn *pgx.Conn) {
+	data := conn.PgConn().CustomData()
+	if t.Writes != nil && data[effectKey] == nil && data[keptKey] != nil {
+		holderOf(conn).Wrote()
+	}
+	delete(data, effectKey)
+}
