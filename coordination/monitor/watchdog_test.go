@@ -226,3 +226,26 @@ func TestTheForcedExitNeedsNeitherTheLogNorTheLock(t *testing.T) {
 	giveBack()
 	hung.Wait()
 }
+
+func TestAPatientWatchdogCountsAStallFromTheLastExcuse(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		limits := timing.Production()
+		dog, exits := watchdog(limits, nil)
+		dog.BePatient()
+		dog.Watch("probe", event.ProbeStalled)
+		dog.Start(t.Context())
+		for range 100 {
+			<-time.After(limits.Watchdog / 2)
+			dog.Excuse()
+		}
+		require.False(t, given(dog))
+		require.Greater(t, dog.Ages()["probe"], limits.Watchdog, "readiness still sees the stall")
+
+		excused := time.Now()
+		<-dog.Verdict()
+		require.InDelta(t, limits.Watchdog, time.Since(excused), float64(limits.WatchdogTick))
+		<-exits
+		dog.Stop()
+	})
+}
