@@ -31,12 +31,12 @@ type bank struct {
 	d       *fixture.Database
 	network *harness.Proxy
 	url     string
-	scripts map[string]script
+	scripts map[string]transfer
 	gates   sync.Map
 }
 
-// script is the steps "debit" and "credit" of a workflow.
-type script [2]func(ctx context.Context, a *plainApp, id string) error
+// transfer is a script: the steps "debit" and "credit" of a workflow.
+type transfer [2]func(ctx context.Context, a *plainApp, id string) error
 
 var apis = []string{"plain", "own"}
 
@@ -73,6 +73,7 @@ func (b *bank) open(t *testing.T, pace timing.Timing) *plainApp {
 	c := sdkConfig(b.d)
 	c.DatabaseURL = b.url
 	a := openPlain(t, c, coordination.WithTiming(pace), coordination.WithQueues(coordination.Queue{Name: "transfers", Concurrency: 20}))
+	t.Cleanup(func() { _ = dbos.Shutdown(a.sdk, time.Second) }) // before its pool is closed, which waits for the steps
 	run := func(id string, step func(name string, do func(context.Context) error) error) (string, error) {
 		_, script, _ := strings.Cut(id, " ")
 		for i, name := range []string{"debit", "credit"} {
@@ -141,8 +142,8 @@ func inTurn(parts ...func(context.Context, *plainApp, string) error) func(contex
 }
 
 const (
-	insertOrder = `insert into shop.orders (id) values ($1) on conflict do nothing`
-	readOrders  = `select count(*) from shop.orders where id = $1`
+	addOrder   = `insert into shop.orders (id) values ($1) on conflict do nothing`
+	readOrders = `select count(*) from shop.orders where id = $1`
 )
 
 func awaitRuns(t *testing.T, name string, want int, apps ...*plainApp) {
@@ -164,17 +165,27 @@ func (a *plainApp) isReady() bool {
 }
 
 // failOver lets a standby replace the server. It lacks whatever is committed during lost.
-func (b *bank) failOver(t *testing.T, lost func()) {
+func (b *bank) failOver(t *testing.T, a *plainApp, lost func()) {
 	t.Helper()
 	standby := started(t, func() (*postgres.Server, error) { return b.server.Standby(t.Context(), "next", postgres.Options{}) })
 	require.NoError(t, standby.Stop(t.Context(), postgres.Fast))
 	lost()
-	require.NoError(t, b.server.Stop(t.Context(), postgres.Immediate))
+	former := b.server
+	require.NoError(t, former.Stop(t.Context(), postgres.Immediate))
+	t.Cleanup(func() { require.NoError(t, former.StartAgain(context.Background())) }) // the fixture drops its database there
 	require.NoError(t, standby.StartAgain(t.Context()))
 	b.network.Lead(address(standby))
 	require.NoError(t, standby.Promote(t.Context()))
 	b.server = standby
 	b.d.Follow(standby)
+	a.awaitCheck(t, 1)
+}
+
+// awaitCheck returns when the process has checked its runs so many times, and has no connection to an earlier server.
+func (a *plainApp) awaitCheck(t *testing.T, times int) {
+	t.Helper()
+	harness.Await(t, "the runs are checked", func() bool { return a.log.count(event.Coordination, event.ServerChanged) >= times })
+	a.pool.Reset()
 }
 
 func TestMaintenance_AProcessOutlivesAnOutageThatIsLongerThanItsLease(t *testing.T) {
@@ -199,14 +210,17 @@ func TestMaintenance_AProcessOutlivesAnOutageThatIsLongerThanItsLease(t *testing
 			begin: func(t *testing.T, b *bank) { setReadOnly(t, b, "on") }, end: func(t *testing.T, b *bank) { setReadOnly(t, b, "off") }, reads: true,
 		},
 		"RestartAsReadOnly": {
-			begin: func(t *testing.T, b *bank) { setReadOnly(t, b, "on"); require.NoError(t, b.server.Restart(t.Context())) },
-			end:   func(t *testing.T, b *bank) { setReadOnly(t, b, "off") }, reads: true,
+			begin: func(t *testing.T, b *bank) {
+				setReadOnly(t, b, "on")
+				require.NoError(t, b.server.Restart(t.Context()))
+			},
+			end: func(t *testing.T, b *bank) { setReadOnly(t, b, "off") }, reads: true,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			b, pace := newBank(t, true), timing.Production().Scale(0.25)
-			b.scripts = map[string]script{"long": {execute(insertOrder, "debit"), inTurn(execute(readOrders, ""), b.await("end"), execute(insertOrder, "credit"))}}
+			b.scripts = map[string]transfer{"long": {execute(addOrder, "debit"), inTurn(execute(readOrders, ""), b.await("end"), execute(addOrder, "credit"))}}
 			apps := []*plainApp{b.open(t, pace), b.open(t, pace)}
 			ids := b.submit(t, apps[0], "long")
 			awaitRuns(t, "at end", 2, apps...)
@@ -243,8 +257,8 @@ func TestMaintenance_AProcessOutlivesAnOutageThatIsLongerThanItsLease(t *testing
 func TestMaintenance_ARunContinuesOnlyIfTheServerHasWhatItReliesOn(t *testing.T) {
 	t.Parallel()
 	inBothDatabases(t, func(t *testing.T, b *bank) {
-		debit, credit := execute(insertOrder, "debit"), execute(insertOrder, "credit")
-		b.scripts = map[string]script{
+		debit, credit := execute(addOrder, "debit"), execute(addOrder, "credit")
+		b.scripts = map[string]transfer{
 			"untouched":  {debit, inTurn(b.await("begin"), execute(readOrders, ""), b.await("end"), credit)},
 			"checkpoint": {inTurn(b.await("begin"), debit), inTurn(b.await("end"), credit)},
 			"write":      {inTurn(b.await("begin"), debit, b.await("end")), credit},
@@ -258,7 +272,7 @@ func TestMaintenance_ARunContinuesOnlyIfTheServerHasWhatItReliesOn(t *testing.T)
 		}
 		awaitRuns(t, "at begin", len(ids), a)
 
-		b.failOver(t, func() {
+		b.failOver(t, a, func() {
 			b.submit(t, a, "claim")
 			close(b.gate("begin"))
 			awaitRuns(t, "at end", len(ids)+2, a)
@@ -289,13 +303,13 @@ func TestMaintenance_AWriteWithoutTheStepsContextIsNotOverlooked(t *testing.T) {
 				if !strings.HasPrefix(id, api) {
 					return nil
 				}
-				return execute(insertOrder, "debit")(context.Background(), a, id)
+				return execute(addOrder, "debit")(context.Background(), a, id)
 			}
-			b.scripts = map[string]script{"careless": {inTurn(b.await("begin"), carelessly, b.await("end")), execute(insertOrder, "credit")}}
+			b.scripts = map[string]transfer{"careless": {inTurn(b.await("begin"), carelessly, b.await("end")), execute(addOrder, "credit")}}
 			a := b.open(t, patient())
 			b.submit(t, a, "careless")
 			awaitRuns(t, "at begin", 2, a)
-			b.failOver(t, func() { close(b.gate("begin")); awaitRuns(t, "at end", 2, a) })
+			b.failOver(t, a, func() { close(b.gate("begin")); awaitRuns(t, "at end", 2, a) })
 			close(b.gate("end"))
 
 			o := harness.Watch(t, b.d)
@@ -307,17 +321,17 @@ func TestMaintenance_AWriteWithoutTheStepsContextIsNotOverlooked(t *testing.T) {
 
 func TestMaintenance_ARestartRepeatsNoStepWhoseWriteARenewalHasFollowed(t *testing.T) {
 	t.Parallel()
-	b, pace := newBank(t, true), patient()
-	pace.Renew, pace.RenewAttempt = 3*time.Second, 2*time.Second
-	b.scripts = map[string]script{"early": {inTurn(execute(insertOrder, "debit"), b.await("end")), execute(insertOrder, "credit")}}
+	b, pace := newBank(t, true), timing.Production().Scale(0.25)
+	b.scripts = map[string]transfer{"early": {inTurn(execute(addOrder, "debit"), b.await("end")), execute(addOrder, "credit")}}
 	a := b.open(t, pace)
 	ids := b.submit(t, a, "early")
 	awaitRuns(t, "at end", 2, a)
 	written := time.Now()
 	harness.Await(t, "a renewal", func() bool { return a.Usage().LeaseLeft > pace.Lease-time.Since(written) })
-	require.NoError(t, execute(insertOrder, "request")(t.Context(), a, "web"), "the web server's writes concern no run")
+	require.NoError(t, execute(addOrder, "request")(t.Context(), a, "web"), "the web server's writes concern no run")
 
 	require.NoError(t, b.server.Restart(t.Context()))
+	a.awaitCheck(t, 1)
 	close(b.gate("end"))
 
 	for _, id := range ids {
@@ -329,19 +343,19 @@ func TestMaintenance_ARestartRepeatsNoStepWhoseWriteARenewalHasFollowed(t *testi
 func TestMaintenance_TheProcessLeavesAFormerPrimaryThatHangs(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, true)
-	b.scripts = map[string]script{"quick": {execute(insertOrder, "debit"), execute(insertOrder, "credit")}}
+	b.scripts = map[string]transfer{"quick": {execute(addOrder, "debit"), execute(addOrder, "credit")}}
 	a := b.open(t, timing.Production().Scale(0.25))
 	standby := started(t, func() (*postgres.Server, error) { return b.server.Standby(t.Context(), "next", postgres.Options{}) })
 	b.network.Forget()
 	hung := make(chan error, 1)
-	go func() { hung <- execute(insertOrder, "hung")(context.Background(), a, "web") }()
+	go func() { hung <- execute(addOrder, "hung")(context.Background(), a, "web") }()
 	require.NoError(t, standby.Promote(t.Context()))
 	b.network.Lead(address(standby))
 	b.network.Forget()
 	b.d.Follow(standby)
 
 	harness.Await(t, "no statement hangs any more", func() bool { return len(hung) == 1 })
-	harness.Await(t, "the server is checked", func() bool { return a.log.count(event.Coordination, event.ServerChanged) == 1 })
+	a.awaitCheck(t, 1)
 	for _, id := range b.submit(t, a, "quick") {
 		harness.Watch(t, b.d).AwaitStatus(t, "SUCCESS", id)
 	}
@@ -358,7 +372,7 @@ func TestMaintenance_AStepThatCrashesTheServerUsesUpItsAttemptsAndNobodyElses(t 
 				_, err := a.pool.Exec(ctx, `select pg_sleep(600) -- `+id)
 				return err
 			}
-			b.scripts = map[string]script{"query": {sleep, sleep}}
+			b.scripts = map[string]transfer{"query": {sleep, sleep}}
 			a := b.open(t, patient())
 			ids, culprit := b.submit(t, a, "query"), api+" query"
 			const backend = `select coalesce(min(pid), 0) from pg_stat_activity where query = 'select pg_sleep(600) -- ' || $1 and state = 'active'`
@@ -370,7 +384,7 @@ func TestMaintenance_AStepThatCrashesTheServerUsesUpItsAttemptsAndNobodyElses(t 
 				pid, err := strconv.Atoi(o.Text(t, backend, culprit))
 				require.NoError(t, err)
 				require.NoError(t, syscall.Kill(pid, syscall.SIGKILL))
-				harness.Await(t, "the server is back", func() bool { return a.log.count(event.Coordination, event.ServerChanged) == crash })
+				a.awaitCheck(t, crash)
 			}
 
 			o := harness.Watch(t, b.d)

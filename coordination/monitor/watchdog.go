@@ -29,8 +29,8 @@ type Watchdog struct {
 	mu      sync.Mutex
 	parts   map[string]part
 	patient bool
-	// excused is the time of the last Excuse, and looked that of the last look at the parts.
-	excused, looked time.Time
+	// excused is the time of the last Excuse, firstExcused that of the first in its series, and looked that of the last look at the parts.
+	excused, firstExcused, looked time.Time
 }
 
 // A watchdog leaves stateWatching only once, through Trip or Stop, whichever comes first.
@@ -101,7 +101,8 @@ func (w *Watchdog) Progress(name string, began time.Time) {
 	}
 }
 
-// BePatient makes the watchdog count a stall only from the last Excuse.
+// BePatient makes the watchdog count a stall only from the last Excuse. After a series of them, it also allows
+// for the pause between the SDK's retries, which has grown to about the length of the series.
 func (w *Watchdog) BePatient() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -113,6 +114,13 @@ func (w *Watchdog) BePatient() {
 func (w *Watchdog) Excuse() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.excuse()
+}
+
+func (w *Watchdog) excuse() {
+	if time.Since(w.excused) > w.timing.Watchdog {
+		w.firstExcused = time.Now()
+	}
 	w.excused = time.Now()
 }
 
@@ -128,7 +136,7 @@ func (w *Watchdog) ExcusedWithin(d time.Duration) bool {
 func (w *Watchdog) notePause() {
 	const missedLooks = 5
 	if !w.looked.IsZero() && time.Since(w.looked) > missedLooks*w.timing.WatchdogTick {
-		w.excused = time.Now()
+		w.excuse()
 	}
 }
 
@@ -180,7 +188,7 @@ func (w *Watchdog) stalled() (reason event.Reason, name string, age time.Duratio
 	defer w.mu.Unlock()
 	w.notePause()
 	w.looked = time.Now()
-	if w.patient && time.Since(w.excused) <= w.timing.Watchdog {
+	if w.patient && time.Since(w.excused) <= w.timing.Watchdog+min(2*w.excused.Sub(w.firstExcused), timing.LongestSDKRetry) {
 		return "", "", 0
 	}
 	for n, p := range w.parts {

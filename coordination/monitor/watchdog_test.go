@@ -244,7 +244,7 @@ func TestAPatientWatchdogCountsAStallFromTheLastExcuse(t *testing.T) {
 
 		excused := time.Now()
 		<-dog.Verdict()
-		require.InDelta(t, limits.Watchdog, time.Since(excused), float64(limits.WatchdogTick))
+		require.InDelta(t, limits.Watchdog+timing.LongestSDKRetry, time.Since(excused), float64(limits.WatchdogTick))
 		<-exits
 		dog.Stop()
 	})

@@ -202,12 +202,17 @@ func (s *session) record(ctx context.Context, conn *pgconn.PgConn) error {
 	return err
 }
 
-// explain turns the server's refusal of a write after a release into the fence's error.
+// explain turns the server's refusal of a write after a release into the fence's error. In a session that waits for
+// the check of its server, that refusal becomes an outage, which no trial of another connection could confirm.
 func explain(conn *pgconn.PgConn, err error) {
-	const readOnly, leaseEnded = "25006", "KF002"
+	const readOnly, leaseEnded, mustRejoin = "25006", "KF002", "KF010"
 	s, attached := conn.CustomData()[sessionKey].(*session)
-	if e, refused := errors.AsType[*pgconn.PgError](err); refused && e.Code == readOnly && attached && s.isReleased() {
+	switch e, refused := errors.AsType[*pgconn.PgError](err); {
+	case !refused || e.Code != readOnly || !attached:
+	case s.isReleased():
 		e.Code, e.Message = leaseEnded, fmt.Sprintf("write refused: lease of executor %s was released", s.gate.executor)
+	case s.held && conn.ParameterStatus("in_hot_standby") != "on":
+		e.Code = mustRejoin
 	}
 }
 

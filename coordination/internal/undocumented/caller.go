@@ -53,7 +53,7 @@ func InStep() bool {
 		for more := true; more; {
 			var frame runtime.Frame
 			frame, more = frames.Next()
-			if strings.HasSuffix(frame.Function, "dbos.executeStepWithRetry") || strings.Contains(frame.Function, "coordination/workflow.encoding[") {
+			if strings.HasSuffix(frame.Function, "dbos.executeStepWithRetry") || strings.Contains(frame.Function, "coordination/workflow.catch[") {
 				return true
 			}
 		}

@@ -29,7 +29,7 @@ begin
                 where t.workflow_id = id and t.cause = 'stray'
                   and t.checkpoints = (select count(*) from dbos.operation_outputs o where o.workflow_uuid = id)))), '{PENDING}');
     perform workflow_coordination.judge_claims(blamed, blamed, 'stray', p_executor, p_max_attempts, p_claim_ceiling);
-    left_over := workflow_coordination.lock_work(array(select unnest(claims) except select unnest(p_running || p_discarded)), '{PENDING}', 'infinity');
+    left_over := workflow_coordination.lock_work(array(select unnest(claims) except select unnest(p_running || p_discarded)), '{PENDING}', cardinality(claims));
     perform workflow_coordination.judge_claims(left_over, '{}', 'stray', p_executor, p_max_attempts, p_claim_ceiling);
     update dbos.workflow_status w set status = 'DELAYED', delay_until_epoch_ms = floor(extract(epoch from clock_timestamp()) * 1000) + p_delay_ms
      where w.workflow_uuid = any (left_over) and w.status = 'ENQUEUED';
