@@ -96,7 +96,7 @@ const (
 	// nothing.
 	FruitlessPause = 20 * time.Millisecond
 	// LongestSDKRetry is the SDK's longest pause before it repeats a statement, with its jitter.
-	LongestSDKRetry = 40 * time.Second
+	LongestSDKRetry = 32 * time.Second
 	// QuickSearch is how long the server may take to find a queue's next workflows before the
 	// polls are spaced out.
 	QuickSearch = time.Millisecond

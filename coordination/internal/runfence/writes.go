@@ -15,7 +15,7 @@ import (
 const (
 	// effectKey has the effect of the latest statement since the connection was acquired.
 	effectKey = "kesita.run.effect"
-	// warnedKey is set when the server has announced that it is ending the session.
+	// warnedKey is set when the server has announced that it is ending the session, or the end has been judged.
 	warnedKey = "kesita.run.warned"
 )
 
@@ -48,7 +48,11 @@ func (t Tracer) ends(conn *pgx.Conn, err error) {
 	if e, noted := data[effectKey].(effect); noted {
 		t.noteEffect(conn, e)
 	}
-	if broke, is := errors.AsType[*pgerr.ConnectionError](err); is && !broke.Timeout() && !errors.Is(err, net.ErrClosed) && data[warnedKey] == nil {
+	if err == nil || !conn.IsClosed() || data[warnedKey] != nil {
+		return
+	}
+	data[warnedKey] = true // later statements only find the connection closed
+	if _, told := errors.AsType[*pgconn.PgError](err); !told && pgerr.Disconnected(err) && !pgconn.Timeout(err) && !errors.Is(err, net.ErrClosed) {
 		holderOf(conn).cut()
 	}
 }
