@@ -2,19 +2,16 @@ package coordination_test
 
 import (
 	"context"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
-	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/coordination"
 	"github.com/kesita/platform/coordination/event"
-	"github.com/kesita/platform/coordination/inspect"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/test/harness"
@@ -23,62 +20,39 @@ import (
 	"github.com/kesita/platform/test/harness/postgres"
 )
 
-// withoutTimeline has the statements with which a superuser makes a database behave like a managed server whose timeline is of no use.
-// A built-in function cannot be replaced in place, so it is renamed first.
-var withoutTimeline = map[string]string{
-	"TheFunctionIsNotSupported": `alter function pg_catalog.pg_walfile_name rename to original_walfile_name;
-		create function pg_catalog.pg_walfile_name(pg_lsn) returns text language plpgsql as $$ begin raise feature_not_supported; end $$`,
-	"TheLogIsNotLogical": `alter function pg_catalog.pg_current_wal_lsn rename to original_wal_lsn;
-		create function pg_catalog.pg_current_wal_lsn() returns pg_lsn language plpgsql as $$ begin raise object_not_in_prerequisite_state; end $$`,
-	"TheFunctionIsRevoked": `revoke execute on function pg_catalog.pg_walfile_name from public`,
-	"TheFunctionIsMissing": `alter function pg_catalog.pg_walfile_name rename to original_walfile_name`,
-	"Aurora":               `create function pg_catalog.aurora_version() returns text return '16.4.0';` + constantTimeline,
-	"Neon": `do $$ begin execute format('alter database %I set neon.timeline_id = ''a1''', current_database()); end $$;` +
-		constantTimeline,
-}
-
-const constantTimeline = `alter function pg_catalog.pg_walfile_name rename to original_walfile_name;
-	create function pg_catalog.pg_walfile_name(pg_lsn) returns text return '000000010000000000000001'`
+// withoutTheLog makes a database behave like Aurora, where the functions that read the write-ahead log fail. A built-in function
+// cannot be replaced in place, so it is renamed first.
+const withoutTheLog = `alter function pg_catalog.pg_walfile_name rename to original_walfile_name;
+	alter function pg_catalog.pg_current_wal_lsn rename to original_wal_lsn`
 
 const anOrder = `insert into shop.orders (id) values (gen_random_uuid())`
 
-func TestManaged_WithoutATimelineALeaseEndsWithItsServerProcess(t *testing.T) {
+// These executors cannot rejoin, like the workers of schema versions before 9.
+func TestManaged_ALeaseThatCannotBeRejoinedEndsWithItsServerProcess(t *testing.T) {
 	t.Parallel()
-	primary := started(t, func() (*postgres.Server, error) { return postgres.Start(t.Context(), postgres.Options{}) })
-	databases, before := map[string]*fixture.Database{}, map[string]uuid.UUID{}
-	for name, restriction := range withoutTimeline {
-		d := fixture.UnmigratedOn(t, primary)
-		d.Exec(t, d.AdminURL, restriction)
-		d.Migrate(t)
-		databases[name], before[name] = d, d.Executor(t, time.Hour.Milliseconds())
-		conn := d.As(t, before[name])
-		_, err := conn.Exec(t.Context(), `set timezone = 'Asia/Tokyo'; set datestyle = 'German'; set extra_float_digits = -10;`+anOrder)
-		require.NoError(t, err, "%s: a lease holds in every session", name)
-	}
-	standby := started(t, func() (*postgres.Server, error) { return primary.Standby(t.Context(), "next", postgres.Options{}) })
-	require.NoError(t, standby.Promote(t.Context()))
+	server := started(t, func() (*postgres.Server, error) { return postgres.Start(t.Context(), postgres.Options{}) })
+	d := fixture.NewOn(t, server)
+	before := d.Executor(t, time.Hour.Milliseconds())
+	_, err := d.As(t, before).Exec(t.Context(), `set timezone = 'Asia/Tokyo'; set datestyle = 'German'; set extra_float_digits = -10;`+anOrder)
+	require.NoError(t, err, "a lease holds in every session")
 
-	for name, d := range databases {
-		t.Run(name, func(t *testing.T) {
-			d.Follow(standby)
-			conn := d.As(t, before[name])
-			_, err := conn.Exec(t.Context(), anOrder)
-			require.ErrorContains(t, err, "KF002", "a write")
-			require.ErrorContains(t, lease.VerifyAdmission(t.Context(), conn, before[name]), "KF002", "a check")
-			var renewed *time.Time
-			require.NoError(t, conn.QueryRow(t.Context(), `select workflow_coordination.renew_executor($1)`, before[name]).Scan(&renewed))
-			require.Nil(t, renewed, "a renewal")
+	require.NoError(t, server.Restart(t.Context()))
 
-			_, err = d.As(t, d.Executor(t, time.Hour.Milliseconds())).Exec(t.Context(), anOrder)
-			require.NoError(t, err, "a new lease")
-		})
-	}
+	conn := d.As(t, before)
+	_, err = conn.Exec(t.Context(), anOrder)
+	require.ErrorContains(t, err, "KF002", "a write")
+	require.ErrorContains(t, lease.VerifyAdmission(t.Context(), conn, before), "KF002", "a check")
+	var renewed *time.Time
+	require.NoError(t, conn.QueryRow(t.Context(), `select workflow_coordination.renew_executor($1)`, before).Scan(&renewed))
+	require.Nil(t, renewed, "a renewal")
+	_, err = d.As(t, d.Executor(t, time.Hour.Milliseconds())).Exec(t.Context(), anOrder)
+	require.NoError(t, err, "a new lease")
 }
 
-func TestManaged_AWorkerRunsAndTakesOverWithoutATimelineBehindAProxyThatForwardsOnlyOptions(t *testing.T) {
+func TestManaged_AWorkerRunsAndTakesOverWithoutTheLogBehindAProxyThatForwardsOnlyOptions(t *testing.T) {
 	t.Parallel()
 	d := fixture.Unmigrated(t)
-	d.Exec(t, d.AdminURL, withoutTimeline["TheFunctionIsNotSupported"])
+	d.Exec(t, d.AdminURL, withoutTheLog)
 	proxy := gateway.Start(t, d.AdminURL, gateway.Rules{Forwards: gateway.Only("options", "application_name")})
 	d.OwnerURL, d.WorkerURL = proxy.URL(d.OwnerURL), proxy.URL(d.WorkerURL)
 	d.Migrate(t)
@@ -145,17 +119,4 @@ func TestConfigurePool_AConfigurationCanServeTheNextExecutor(t *testing.T) {
 	defer pool.Close()
 	_, err = pool.Exec(t.Context(), anOrder)
 	require.NoError(t, err)
-}
-
-func TestManaged_DoctorAcceptsEitherDefinitionOfTheTimeline(t *testing.T) {
-	t.Parallel()
-	for _, restriction := range []string{`select`, withoutTimeline["TheFunctionIsNotSupported"]} {
-		d := fixture.Unmigrated(t)
-		d.Exec(t, d.AdminURL, restriction)
-		d.Migrate(t)
-		report, err := inspect.Database(t.Context(), d.Connect(t, d.ReaderURL), inspect.Options{})
-		require.NoError(t, err)
-		functions := slices.IndexFunc(report.Findings, func(f inspect.Finding) bool { return f.Check == inspect.GuardFunction })
-		require.Equal(t, inspect.OK, report.Findings[functions].Severity, report.Findings[functions].Detail)
-	}
 }

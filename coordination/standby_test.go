@@ -22,8 +22,8 @@ import (
 
 // A fail-over can leave sessions on a standby, whose copy of the lease may be out of date. A
 // standby therefore confirms no lease: the check counts as an outage, the request waits, the
-// session is closed, and the next one finds the primary. Once the standby is promoted, the lease is
-// invalid, because it was granted on another timeline.
+// session is closed, and the next one finds the primary. Once the standby is promoted, the worker
+// moves its lease there.
 func TestAStandbyConfirmsNoLease(t *testing.T) {
 	t.Parallel()
 	primary := started(t, func() (*postgres.Server, error) { return postgres.Start(t.Context(), postgres.Options{}) })
@@ -59,7 +59,8 @@ func TestAStandbyConfirmsNoLease(t *testing.T) {
 	network.Reset()
 	_ = awaitState(t, r, "25006")
 	require.NoError(t, standby.Promote(t.Context()))
-	require.Equal(t, pgerr.Fenced, pgerr.Of(awaitState(t, r, "KF002")))
+	harness.Await(t, "the lease is confirmed", func() bool { _, err := r.CheckLease(t.Context()); return err == nil })
+	require.Equal(t, 1, r.log.count(event.Coordination, event.ServerChanged))
 }
 
 // started returns a PostgreSQL server that belongs to this test.

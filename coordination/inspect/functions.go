@@ -62,8 +62,7 @@ func (e *examination) compareFunctions(found map[string]string, severity Severit
 	}
 }
 
-// functionBodies returns the bodies that sources define for each function. A function has several
-// if the migration chooses one to fit the server, as it does for timeline().
+// functionBodies returns the bodies that sources define for each function. An overloaded function has several.
 func functionBodies(sources []string) map[string][]string {
 	bodies := map[string][]string{}
 	for _, source := range sources {
