@@ -28,6 +28,7 @@ import (
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/loop"
 	"github.com/kesita/platform/coordination/monitor"
+	"github.com/kesita/platform/internal/dburl"
 	"github.com/kesita/platform/internal/installation"
 )
 
@@ -157,7 +158,7 @@ func (a *adoptedApp) open(ctx context.Context) error {
 	defer cancel()
 	// Open the SDK before acquiring the lease, because the SDK decides the version. It writes
 	// nothing yet.
-	err := r.open(r.carriedBy(starting), a.findRoute, r.openControl, r.checkDatabase, a.openSDK, r.acquire, r.noteNoPool, r.fenceEarlyPools)
+	err := r.open(r.carriedBy(starting), a.findRoute, r.checkConnections, r.openControl, r.checkDatabase, a.openSDK, r.acquire, r.noteNoPool, r.fenceEarlyPools)
 	if err != nil {
 		return explainUnprepared(err, r.config.Application)
 	}
@@ -173,6 +174,7 @@ func (a *adoptedApp) takeSystemPool(context.Context) error {
 	}
 	if a.shared = early.Of(pool); a.shared == nil {
 		a.r.identity.Template = pool.Config()
+		dburl.FollowAuthorities(a.r.identity.Template.ConnConfig)
 		return nil
 	}
 	if a.r.identity.Template = a.shared.Config(); a.r.Replaying() { // the SDK gets a pool of its own

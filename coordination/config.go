@@ -124,9 +124,9 @@ type Config struct {
 	// TracerProvider receives the spans of workflows, their steps and their waits. Default: the
 	// provider that otel.SetTracerProvider has installed. Without either, nothing is traced.
 	TracerProvider trace.TracerProvider
-	// JournalConnections is the size of the SDK's connection pool. Default: 20. Allow at least one
-	// connection for each queue and four more, or polls and checkpoints wait for each other. Only a
-	// size below 2 is refused.
+	// JournalConnections is the size of the SDK's connection pool. Allow at least one connection for
+	// each queue and four more, or polls and checkpoints wait for each other. Only a size below 2 is
+	// refused. Default: 20, or fewer on a small server; see [Runtime.PoolSize].
 	JournalConnections int32
 	// Environ is the environment, as NAME=value entries. The variables that begin with KESITA_
 	// are read from it, except that KESITA_LOG_FORMAT and early pools go by the process's own. Variables such
@@ -198,24 +198,10 @@ func (q Queue) check() error {
 // perWorker returns how many of the queue's workflows one worker may run.
 func (q Queue) perWorker() int { return min(cmp.Or(q.WorkerConcurrency, q.Concurrency), q.Concurrency) }
 
-const (
-	defaultJournalConnections = 20
-	controlConnections        = 5 // for lease checks and recovery scans
-	peerConnections           = 1 // for polling the peers' sessions
-	renewalConnections        = 1 // used for nothing else, so that nothing can delay a renewal
-)
-
-// Connections returns the largest number of database connections that one worker with this
-// configuration opens: 27 by default. Pools from [Runtime.OpenPool] and [NewPool] come on top.
-func (c Config) Connections() int32 {
-	return controlConnections + peerConnections + renewalConnections + cmp.Or(c.JournalConnections, defaultJournalConnections)
-}
-
 func (c Config) withDefaults() Config {
 	if c.Timing == (timing.Timing{}) {
 		c.Timing = timing.Production()
 	}
-	c.JournalConnections = cmp.Or(c.JournalConnections, defaultJournalConnections)
 	if c.Environ == nil {
 		c.Environ = os.Environ()
 	}

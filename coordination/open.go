@@ -65,7 +65,7 @@ func (r *Runtime) open(ctx context.Context, steps ...func(context.Context) error
 // openControl opens the pool for lease checks and recovery scans. Lease renewals have a connection
 // of their own.
 func (r *Runtime) openControl(ctx context.Context) error {
-	config, err := r.identity.PoolConfig(r.config.DatabaseURL, controlConnections)
+	config, err := r.identity.PoolConfig(r.config.DatabaseURL, r.PoolSize(controlConnections))
 	if err != nil {
 		return err
 	}
@@ -164,7 +164,7 @@ func (r *Runtime) acquire(ctx context.Context) error {
 // openJournal opens the SDK's pool, whose sessions carry the executor's ID, and what runs on it. trace
 // gives the pool its tracer, which must pass the polls on to r.dispatch.
 func (r *Runtime) openJournal(ctx context.Context, trace func(*pgx.ConnConfig)) error {
-	config, err := r.identity.JournalConfig(r.config.DatabaseURL, r.config.JournalConnections)
+	config, err := r.identity.JournalConfig(r.config.DatabaseURL, r.journalConnections())
 	if err != nil {
 		return err
 	}

@@ -36,7 +36,7 @@ func Open(ctx context.Context, config Config) (*Runtime, error) {
 	if r.Replaying() {
 		err = r.openForReplay(ctx)
 	} else {
-		err = r.open(ctx, w.readCommits, r.openControl, r.checkDatabase, r.acquire, w.openSDK, r.fenceEarlyPools)
+		err = r.open(ctx, w.readCommits, r.checkConnections, r.openControl, r.checkDatabase, r.acquire, w.openSDK, r.fenceEarlyPools)
 	}
 	if err != nil {
 		return nil, err

@@ -14,6 +14,7 @@ import (
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/pgerr"
+	"github.com/kesita/platform/internal/dburl"
 )
 
 // NewPool replaces pgxpool.New. sdk must be the context that NewContext returned. The database
@@ -73,6 +74,7 @@ func (r *Runtime) configurePool(ctx context.Context, config *pgxpool.Config) err
 	if config == nil || config.ConnConfig == nil || config.ConnConfig.RuntimeParams == nil {
 		return fmt.Errorf("%w: ConfigurePool needs a configuration from pgxpool.ParseConfig", ErrConfiguration)
 	}
+	dburl.FollowAuthorities(config.ConnConfig)
 	identity, err := r.identity.Examine(ctx, r.control, r.database, config)
 	if err != nil {
 		return err

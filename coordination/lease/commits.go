@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/internal/startup"
 )
 
@@ -15,7 +16,7 @@ const remoteApply = "remote_apply"
 
 // ReadCommits returns the identity for connections like those of config: it keeps their
 // synchronous_commit if that is remote_apply. This takes a connection of its own, because a session
-// that starts with the parameter cannot see which value it would have had.
+// that starts with the parameter cannot see which value it would have had. It also reads ConnectionLimit.
 func (id Identity) ReadCommits(ctx context.Context, config *pgxpool.Config) (Identity, error) {
 	ctx, cancel := context.WithTimeout(ctx, id.Timing.ConnectAny()+id.Timing.Statement)
 	defer cancel()
@@ -33,6 +34,10 @@ func (id Identity) ReadCommits(ctx context.Context, config *pgxpool.Config) (Ide
 		return id, fmt.Errorf("read synchronous_commit: %w", err)
 	}
 	id.appliesRemotely = value == remoteApply
+	err = conn.QueryRow(ctx, queries.Get("connection_limit")).Scan(&id.ConnectionLimit)
+	if err != nil && pgerr.Of(err) != pgerr.Permission { // an administrator may have hidden the catalogs
+		return id, fmt.Errorf("read the connection limit: %w", err)
+	}
 	return id, nil
 }
 

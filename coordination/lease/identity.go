@@ -58,6 +58,9 @@ type Identity struct {
 	// PatientJournal lets the statements and transactions of JournalConfig take any time, as they
 	// may on plain DBOS.
 	PatientJournal bool
+	// ConnectionLimit is how many sessions the server allows this login in this database. ReadCommits
+	// sets it. It is 0 if it is not known.
+	ConnectionLimit int32
 
 	// patient is set in the copy from which JournalConfig builds such a configuration.
 	patient bool

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/kesita/platform/internal/dburl"
 	"github.com/kesita/platform/internal/startup"
 )
 
@@ -39,6 +40,7 @@ func (id Identity) trialConfig(ctx context.Context, config *pgxpool.Config) (*pg
 	if err != nil {
 		return nil, fmt.Errorf("sign in: %w", mark(err))
 	}
+	dburl.RefreshAuthorities(connection)
 	connection.Tracer, connection.DefaultQueryExecMode = nil, pgx.QueryExecModeExec // which works behind every pooler
 	connection.ConnectTimeout = id.connectTimeout(connection)
 	markErrors(connection)

@@ -21,7 +21,7 @@ import (
 const ConnectTimeout = 5 * time.Second
 
 // ParsePool is pgxpool.ParseConfig, but refuses a string in which a password seems to have ended up
-// outside its place. It applies LimitHosts.
+// outside its place. It applies LimitHosts and FollowAuthorities.
 func ParsePool(url string) (*pgxpool.Config, error) {
 	if Ambiguous(url) {
 		return nil, pgconn.NewParseConfigError("", "an @ or a / in the login or the password must be written as %40 or %2F", nil)
@@ -39,6 +39,7 @@ func ParsePool(url string) (*pgxpool.Config, error) {
 		return nil, pgconn.NewParseConfigError("", "a URL must begin with postgres:// or postgresql://", nil)
 	}
 	LimitHosts(c)
+	FollowAuthorities(c)
 	return config, nil
 }
 

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -12,6 +13,19 @@ import (
 	"path/filepath"
 	"time"
 )
+
+// Certificate returns the server's self-signed certificate in PEM, which is also its authority.
+func (s *Server) Certificate() ([]byte, error) {
+	return os.ReadFile(filepath.Join(s.data(), "server.crt"))
+}
+
+// ReplaceCertificate restarts the server with a new key and certificate.
+func (s *Server) ReplaceCertificate(ctx context.Context) error {
+	if err := s.offerTLS(); err != nil {
+		return err
+	}
+	return s.Restart(ctx)
+}
 
 // offerTLS puts a certificate into the data folder, where a standby's copy finds it too. An
 // elliptic curve keeps the handshakes cheap.

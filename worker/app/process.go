@@ -91,12 +91,15 @@ func prepare(service Service, environ []string, stdout io.Writer) (*process, err
 	p.metrics = metrics.NewWorker(service.Application)
 	p.config = coordination.Config{
 		Application: service.Application, Version: service.Version, BuildVersion: build.Version, BuildRevision: build.Revision,
-		DatabaseURL: s.DatabaseURL.Reveal(), Timing: s.Timing, Logger: logger, JournalConnections: s.JournalConnections, Environ: environ,
+		DatabaseURL: s.DatabaseURL.Reveal(), Timing: s.Timing, Logger: logger, Environ: environ,
 		NoEarlyTakeover: !s.EarlyTakeover, AcceptUnreviewedSDK: service.AcceptUnreviewedSDK,
 		Reopens:   service.Reopen != nil,
 		Limits:    service.Limits,
 		Retention: service.Retention,
 		Observer:  p.metrics.Observe,
+	}
+	if c.isSet("JOURNAL_CONNECTIONS") { // the runtime has the same default, and shrinks it on a small server
+		p.config.JournalConnections = s.JournalConnections
 	}
 	for _, name := range service.Queues {
 		p.config.Queues = append(p.config.Queues, coordination.Queue{
@@ -231,8 +234,11 @@ func (p *process) attempt(ctx context.Context) (*Worker, error) {
 }
 
 func (p *process) launch(ctx context.Context, w *Worker) error {
+	if !p.configuration.isSet("BUSINESS_CONNECTIONS") {
+		w.Settings.BusinessConnections = w.Runtime.PoolSize(p.settings.BusinessConnections)
+	}
 	var err error
-	if w.Pool, err = w.Runtime.OpenPool(ctx, p.settings.DatabaseURL.Reveal(), p.settings.BusinessConnections); err != nil {
+	if w.Pool, err = w.Runtime.OpenPool(ctx, p.settings.DatabaseURL.Reveal(), w.Settings.BusinessConnections); err != nil {
 		return err
 	}
 	database, err := p.service.Database()

@@ -133,3 +133,19 @@ func TestOnlyAProgramThatExportsLinksTheExporters(t *testing.T) {
 		require.NotRegexp(t, forbidden, string(imported), room)
 	}
 }
+
+func TestWorker_ShrinksOnlyItsDefaultPoolsOnASmallServer(t *testing.T) {
+	t.Parallel()
+	for set, want := range map[string]struct{ business, journal int }{
+		"BUSINESS_CONNECTIONS=10": {10, 8},
+		"JOURNAL_CONNECTIONS=20":  {4, 20},
+	} {
+		d := fixture.Copy(t)
+		d.Exec(t, d.AdminURL, `alter database `+d.Name+` connection limit 35`)
+		w := start(t, d, "BUSINESS_CONNECTIONS=", "JOURNAL_CONNECTIONS=", set)
+		w.AwaitReady(t)
+		f := scrape(t, urlOf(t, w))
+		require.Equal(t, want.business, f.value("worker_pool_max_connections", "business"), set)
+		require.Equal(t, want.journal, f.value("worker_pool_max_connections", "journal"), set)
+	}
+}

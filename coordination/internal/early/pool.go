@@ -88,7 +88,9 @@ func newPool(config *pgxpool.Config) *Pool {
 		connection.Tracer, original.ConnConfig = original.ConnConfig.Tracer, connection
 		config = original
 	}
-	return &Pool{config: config.Copy(), opened: process.leases.Load()}
+	config = config.Copy()
+	dburl.FollowAuthorities(config.ConnConfig)
+	return &Pool{config: config, opened: process.leases.Load()}
 }
 
 // markedTracer marks the configuration of an early pool.

@@ -59,6 +59,15 @@ select pg_catalog.current_setting('kesita.executor_id', true), pg_catalog.pg_bac
 -- name: synchronous_commit
 select pg_catalog.current_setting('synchronous_commit')
 
+-- name: connection_limit
+-- A limit of -1 means none. No limit applies to a superuser but max_connections. reserved_connections exists from PostgreSQL 16 on.
+select case when r.rolsuper then s.total else greatest(1, least(s.total - s.reserved, nullif(r.rolconnlimit, -1), nullif(d.datconnlimit, -1))) end
+  from pg_catalog.pg_roles r, pg_catalog.pg_database d,
+       (select pg_catalog.current_setting('max_connections')::integer as total,
+               pg_catalog.current_setting('superuser_reserved_connections')::integer
+               + coalesce(pg_catalog.current_setting('reserved_connections', true)::integer, 0) as reserved) s
+ where r.rolname = session_user and d.datname = pg_catalog.current_database()
+
 -- name: verify_guards
 select workflow_coordination.verify_guards()
 

@@ -62,7 +62,7 @@ func Open(ctx context.Context, settings Settings) (*Ledger, error) {
 	if settings.URL == "" {
 		return &Ledger{}, nil
 	}
-	config, err := pgxpool.ParseConfig(settings.URL)
+	config, err := lease.Identity{}.Parse(settings.URL) // its connections read the certificate authorities again
 	if err != nil {
 		return nil, errors.New("control ledger url is not valid")
 	}
