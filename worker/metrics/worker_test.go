@@ -149,3 +149,12 @@ func TestWorker_ShrinksOnlyItsDefaultPoolsOnASmallServer(t *testing.T) {
 		require.Equal(t, want.journal, f.value("worker_pool_max_connections", "journal"), set)
 	}
 }
+
+func TestWorker_SaysHowManyConnectionsItNeeds(t *testing.T) {
+	t.Parallel()
+	d := fixture.Copy(t)
+	d.Exec(t, d.AdminURL, `alter database `+d.Name+` connection limit 10`)
+	w := start(t, d)
+	require.Equal(t, 78, w.ExitCode(t))
+	require.Contains(t, w.Logs(), "needs at least 11 connections")
+}
