@@ -29,6 +29,7 @@ const (
 	silenced   = "a silent worker"
 	moved      = "a move"
 	adopted    = "admitted sessions"
+	patient    = "patient executors"
 
 	protocol = "protocol.pml"
 	queue    = "queue.pml"
@@ -36,9 +37,10 @@ const (
 	silent   = "silent.pml"
 	move     = "move.pml"
 	sessions = "sessions.pml"
+	rejoin   = "rejoin.pml"
 )
 
-func models() []string { return []string{protocol, queue, early, silent, move, sessions} }
+func models() []string { return []string{protocol, queue, early, silent, move, sessions, rejoin} }
 
 func scopes() []scope {
 	return []scope{
@@ -52,6 +54,7 @@ func scopes() []scope {
 		{silenced, "a takeover in two transactions, beside a worker that claims, freezes or wakes at any moment", silent, everywhere(), nil},
 		{moved, "any number of moves between two versions, beside three executors, handovers and retries", move, everywhere(), nil},
 		{adopted, "a revocation, beside a worker that reconnects and writes with a second login and through a pooler", sessions, everywhere(), nil},
+		{patient, "renewals of leases that have run out, beside takeovers and any number of fail-overs that lose commits", rejoin, everywhere(), nil},
 	}
 }
 
@@ -75,7 +78,7 @@ func mutants() []mutant {
 		{"LIMIT=3", "quarantine after the third loss", manyLosses, "quarantinedEarly"},
 		{"LIMIT=5", "quarantine after the fifth loss", manyLosses, "quarantinedLate"},
 		{"SUSPECTS_STAY", "held work never returns", manyLosses, "leftUnfinished"},
-		{"RENEWAL_AFTER_EXPIRY", "a renewal brings an expired lease back", everyFault, "broughtBack"},
+		{"RENEWAL_AFTER_EXPIRY", "a renewal brings back the expired lease of an executor that is not patient", everyFault, "broughtBack"},
 		{"WATCHDOG=3", "the watchdog waits as long as the lease is valid", everyFault, "tookOverTheHealthy"},
 		{"BOUND=2", "a transaction may last as long as the lease minus the renewal interval", everyFault, "refusedInTime"},
 		{"SESSIONS_STAY", "nobody ends the open sessions of a lost process", everyFault, "takenOverLate"},
@@ -107,6 +110,14 @@ func mutants() []mutant {
 		{"PREPARED_IGNORED", "a revocation does not wait for a prepared transaction", adopted, "wroteAfterTheEnd"},
 		{"NOT_READMITTED", "a pooled session is used again after a reset, without a new admission", adopted, "wroteAfterTheEnd"},
 		{"NEXT_CLIENT_COUNTS", "a session counts as the executor's after a pooler has passed it on", adopted, "endedAStranger"},
+		{"REVOKED_REJOINS", "a patient executor renews a lease that was revoked", patient, "revivedTheEnded"},
+		{"GONE_REJOINS", "a patient executor renews a lease that a peer has ended early", patient, "revivedTheEnded"},
+		{"REJOIN_UNLOCKED", "a late renewal reads the lease without a lock", patient, "revivedTheEnded"},
+		{"CANDIDATE_TRUSTED", "a takeover does not read the expiry again after it has locked the lease", patient, "tookOverTheRenewed"},
+		{"WRITERS_PASSED", "a takeover does not wait for the open write of a patient executor", patient, "wroteAfterTheEnd"},
+		{"WRITES_BEFORE_CHECK", "an executor writes to another server before it has checked its runs", patient, "wroteOnLostWork"},
+		{"CHECKPOINTS_NOT_CHECKED", "a run continues although the server has lost one of its checkpoints", patient, "wroteOnLostWork"},
+		{"CLAIM_NOT_CHECKED", "a run continues although the server has lost its claim", patient, "twoRun"},
 	}
 }
 
