@@ -2,8 +2,11 @@
 // services.
 //
 // A seed generates a program (package program): about sixty workflows, and the events that happen to their two processes. The test
-// plays it twice, on plain DBOS and under coordination.NewContext in an adopted database. Both use the same worker binary, a real
-// PostgreSQL and TLS. A process that ends is started again, on plain DBOS under its old executor ID.
+// plays it twice, on plain DBOS and under coordination.NewContext in an adopted database. Both use the same worker binary and TLS,
+// and each has a real PostgreSQL server of its own. A process that ends is started again, on plain DBOS under its old executor ID.
+//
+// Each program also has two outages of the database. One is a switchover that loses nothing. In the other, the server restarts or is
+// read-only, either for two seconds or for longer than a lease.
 //
 // # When events fire
 //
@@ -29,15 +32,15 @@
 //   - stale write: a run commits a write after a later run of the same workflow has written.
 //   - limit: more workflows of a queue are under way than it allows.
 //   - order: a queue that runs one workflow at a time starts them out of order.
-//   - exit: a process ends by itself, or an orderly stop fails.
+//   - exit: a process ends by itself, or an orderly stop fails. This is worse whatever plain DBOS does.
 //   - stuck: workflows neither reach their stops nor finish within five leases.
 //
 // Kesita is worse if it has a finding that plain DBOS does not have. Where a broken connection failed a step, it is also worse if both
 // have the finding, because Kesita promises to run that step again.
 //
 // The test accepts two documented differences. A workflow in whose step three processes have died may be held for a long time, and
-// quarantined after a fourth, so no program does that. And a process that has lost all its connections may be taken over before it has
-// connected again, and then exits.
+// quarantined after a fourth, so no program does that. And a process that has lost all its connections while its peer kept its own may be
+// taken over before it has connected again, and then exits. An outage of the database excuses no exit.
 //
 // # Running it
 //

@@ -28,7 +28,7 @@ func (w *world) fire(event program.Event) {
 		return
 	}
 	w.locked(func() {
-		r.disconnected, r.troubled = true, true
+		r.disconnected, r.troubled, r.isolated = true, true, true
 		w.add("", string(event.Kind)+" of "+r.name)
 	})
 	if event.Kind == program.Reset {

@@ -54,6 +54,8 @@ type life struct {
 	gone   bool
 	// disconnected is set when an event has broken all its connections, and troubled when one has broken any.
 	disconnected, troubled bool
+	// isolated is set when it has lost all its connections since the last outage, while its peers kept theirs.
+	isolated bool
 }
 
 // run is one call of the workflow function.

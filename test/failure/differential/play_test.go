@@ -50,6 +50,14 @@ func (w *world) playRound(number int, round program.Round, started []program.Wor
 			open = func() { w.cutAndOpen(number, event) }
 		case program.Lock:
 			open = func() { w.lockAndOpen(number, event) }
+		case program.Restart, program.Switchover, program.ReadOnly:
+			// An outage hits every process, so the workflows that have no stop finish first. Otherwise the clock would decide where it finds them.
+			if !w.await("has not finished", func() []string { return w.unfinished(number-1, started) }) {
+				return false
+			}
+			if w.outage(event); !settle() {
+				return false
+			}
 		default:
 			if w.fire(event); !settle() {
 				return false

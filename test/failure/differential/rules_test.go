@@ -41,9 +41,9 @@ func worse(plain, kesita *history) []finding {
 	return slices.DeleteFunc(kesita.findings(), func(f finding) bool { return slices.Contains(excuses, f) })
 }
 
-// excuses returns the findings of plain DBOS that Kesita may have too.
+// excuses returns the findings of plain DBOS that Kesita may have too. An exit is never among them.
 func (h *history) excuses() []finding {
-	return slices.DeleteFunc(h.findings(), func(f finding) bool { return h.broken[h.root[f.subject]] })
+	return slices.DeleteFunc(h.findings(), func(f finding) bool { return f.rule == exit || h.broken[h.root[f.subject]] })
 }
 
 func (h *history) findings() []finding {

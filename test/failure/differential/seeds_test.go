@@ -15,6 +15,7 @@ var wanted = []string{
 	"step", "transaction", "refusal", "parallel", "sleep", "receive", "get-event", "set-event", "write", "close", "child",
 	"queue serial", "queue pair", "queue local", "queue keyed", "priorities", "a workflow that fails", "a refusal with the code of an outage",
 	"rolling restart", "kill", "reset all connections", "close all connections", "end the sessions", "lock",
+	"switch over", "restart the server for longer than a lease", "make the server read-only for longer than a lease",
 	"two kills in a step between two writes to a stream",
 	"a cut in the step of a parent whose limited child is in a step",
 	"a cut beside a step that its workflow does not wait for",
@@ -78,6 +79,7 @@ func situations(p program.Program) map[string]bool {
 	for i, round := range p.Rounds {
 		for _, event := range round.Events {
 			meet(string(event.Kind), true)
+			meet(string(event.Kind)+" for longer than a lease", event.Duration > program.Timing().Lease)
 			switch event.Kind {
 			case program.Roll:
 				events.rolled[i+1], events.restarted[i+1] = true, true

@@ -103,3 +103,12 @@ func TestPlainDBOSExcusesTheSameFindingUnlessAConnectionBroke(t *testing.T) {
 	plain.first("1", program.Begins, program.Breaks)
 	require.Len(t, worse(plain.history, kesita.history), 1)
 }
+
+func TestAnExitIsWorseEvenIfPlainDBOSExitsToo(t *testing.T) {
+	t.Parallel()
+	plain, kesita := newScript(), newScript()
+	exited := finding{exit, "a1", "ended with status 1"}
+	plain.see(exited)
+	kesita.see(exited)
+	require.Equal(t, []finding{exited}, worse(plain.history, kesita.history))
+}

@@ -30,13 +30,14 @@ import (
 //go:embed schema.sql
 var schema string
 
-// world is one side of the comparison: a database, the processes of the application, and a client.
+// world is one side of the comparison: a server with its database, the processes of the application, and a client.
 type world struct {
 	t        *testing.T
 	kesita   bool
 	database *fixture.Database
-	observer *harness.Observer
-	client   dbos.Client
+	// ways are the proxies next to the server, through which the processes and the client reach it.
+	ways   []*harness.Proxy
+	client dbos.Client
 	// readers are the client's goroutines that wait for results and streams.
 	readers  sync.WaitGroup
 	replicas [program.Processes]*replica
@@ -71,16 +72,16 @@ type process struct {
 // newWorld returns an application that is running. Under Kesita it has run on plain DBOS before, and was then adopted.
 func newWorld(t *testing.T, p program.Program, kesita bool) *world {
 	t.Helper()
-	w := &world{t: t, database: fixture.Unmigrated(t), history: newHistory(p), reading: map[string]bool{}}
-	w.changed, w.observer = sync.NewCond(&w.mu), harness.Watch(t, w.database)
-	w.observer.Exec(t, schema)
+	w := &world{t: t, history: newHistory(p), reading: map[string]bool{}}
+	w.changed, w.database = sync.NewCond(&w.mu), fixture.UnmigratedOn(t, w.started(postgres.Start(t.Context(), postgres.Options{})))
+	w.database.Exec(t, w.database.OwnerURL, schema)
 	url := postgres.OverTLS(w.database.OwnerURL)
 	require.Contains(t, url, "sslmode=require")
 	for i := range w.replicas {
 		r := &replica{executor: string(rune('a' + i))}
 		r.far, r.url = harness.Between(t, url)
 		r.near, r.url = harness.Between(t, r.url)
-		w.replicas[i] = r
+		w.replicas[i], w.ways = r, append(w.ways, r.far)
 	}
 	w.start(w.replicas[0])
 	if kesita {
@@ -93,6 +94,8 @@ func newWorld(t *testing.T, p program.Program, kesita bool) *world {
 	for _, r := range w.replicas[1:] {
 		w.start(r)
 	}
+	way, url := harness.Between(t, url)
+	w.ways = append(w.ways, way)
 	var err error
 	w.client, err = dbos.NewClient(context.WithoutCancel(t.Context()), dbos.ClientConfig{
 		AppName: program.Application, DatabaseURL: url + "&pool_max_conns=4", Logger: slog.New(slog.DiscardHandler),
@@ -186,7 +189,7 @@ func (w *world) exited(r *replica, code int) {
 	w.locked(func() {
 		w.add("", fmt.Sprintf("%s has exited with status %d", r.name, code))
 		r.ending, r.gone = 1, true // nobody knows when it began to end
-		if !r.disconnected || !takenOver || code != coordination.ExitRestart {
+		if !r.isolated || !takenOver || code != coordination.ExitRestart {
 			w.see(finding{exit, r.name, fmt.Sprint("ended with status ", code)})
 		}
 	})

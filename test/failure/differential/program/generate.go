@@ -45,7 +45,20 @@ func Generate(seed uint64) Program {
 		beacon := Workflow{ID: Beacon(round), Ops: []Op{g.op(Op{Kind: Receive, Until: round}), g.op(Op{Kind: SetEvent})}}
 		p.Rounds[0].Workflows = append(p.Rounds[0].Workflows, beacon)
 	}
+	addOutages(p, seed)
 	return p
+}
+
+// addOutages gives one round a switchover, and another a restart or a read-only server. It has random numbers of its own, so that a
+// change here leaves the workflows and the other events of a seed as they are.
+func addOutages(p Program, seed uint64) {
+	g := &generator{Rand: rand.New(rand.NewPCG(seed, 3))}
+	lasting := Event{Kind: pick(g, Restart, ReadOnly), Duration: pick(g, 2*time.Second, Timing().Lease+time.Second)}
+	order := g.Perm(rounds)
+	for i, event := range []Event{{Kind: Switchover}, lasting} {
+		round := &p.Rounds[order[i]]
+		round.Events = slices.Insert(round.Events, 0, event)
+	}
 }
 
 func pick[T any](g *generator, choices ...T) T { return choices[g.IntN(len(choices))] }

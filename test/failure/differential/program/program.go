@@ -85,12 +85,19 @@ const (
 	Lock   EventKind = "lock"                  // Event.Table for Event.Duration, while the stops open
 )
 
+// The outages of the database. An outage is always the first event of its round.
+const (
+	Restart    EventKind = "restart the server"        // which is away for Event.Duration
+	Switchover EventKind = "switch over"               // to a standby that has every commit
+	ReadOnly   EventKind = "make the server read-only" // for Event.Duration
+)
+
 // Event is something ordinary that happens to the application.
 type Event struct {
 	Kind  EventKind
 	Stops []string
 	Table string
-	// Duration is how long a Lock lasts, or how long the steps beside one that was Cut go on at most.
+	// Duration is how long a Lock or an outage lasts, or how long the steps beside one that was Cut go on at most.
 	Duration time.Duration
 }
 
