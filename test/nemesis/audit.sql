@@ -1,4 +1,4 @@
--- purpose: the audit of a run: every row that anybody wrote, with executor, transaction and time. Owned by the test; the
+-- purpose: the audit of a run: every row that anybody wrote, with executor, transaction, server and time. Owned by the test; the
 -- platform does not know of it. Its rows commit or vanish with the writes that they describe.
 -- locks: SHARE ROW EXCLUSIVE on the audited tables, once, before any worker runs.
 -- called by: the nemesis, after the migration, as the superuser.
@@ -9,6 +9,7 @@ create table audit.write (
     at timestamptz not null default clock_timestamp(),
     begun timestamptz not null,
     xid xid8 not null default pg_current_xact_id(),
+    server text not null default workflow_coordination.timeline(),
     login name not null,
     executor text,
     source text not null,
@@ -31,7 +32,9 @@ create function audit.row_of(p_table text, p_row jsonb) returns jsonb language s
             'attempts', p_row -> 'recovery_attempts', 'queue', p_row -> 'queue_name', 'priority', p_row -> 'priority',
             'partition', p_row -> 'queue_partition_key', 'deadline', p_row -> 'workflow_deadline_epoch_ms', 'timeout', p_row -> 'workflow_timeout_ms')
         when 'executor' then jsonb_build_object('application', p_row -> 'application_name', 'version', p_row -> 'application_version', 'state', p_row -> 'state', 'executor', p_row -> 'executor_id',
-            'timeline', p_row -> 'timeline', 'culprits', p_row -> 'culprits', 'vanished', p_row -> 'vanished',
+            'timeline', p_row -> 'timeline', 'culprits', p_row -> 'culprits', 'vanished', p_row -> 'vanished', 'patient', p_row -> 'patient',
+            'heartbeat', floor(extract(epoch from (p_row ->> 'heartbeat_at')::timestamptz) * 1000000),
+            'returned', floor(extract(epoch from (p_row ->> 'returned_at')::timestamptz) * 1000000),
             'expires', floor(extract(epoch from (p_row ->> 'expires_at')::timestamptz) * 1000000))
         when 'set_aside' then jsonb_build_object('signalled', p_row ->> 'signalled_at' is not null, 'settled', p_row ->> 'settled_at' is not null,
             'group', p_row -> 'group_size')

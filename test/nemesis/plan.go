@@ -79,7 +79,7 @@ func weights() []weight {
 		{deafen, 12, [2]float64{}, false},
 		{deploy, 0, [2]float64{}, false}, // not drawn; see withDeploys
 		{slots, 4, [2]float64{0.1, 0.6}, true},
-		{crash, 4, [2]float64{0.02, 0.8}, true},
+		{crash, 4, [2]float64{0.02, 2.2}, true},
 		{fill, 2, [2]float64{0.1, 0.4}, true},
 		{switchSync, 2, [2]float64{}, true},
 		{switchAsync, 2, [2]float64{0.1, 0.3}, true},

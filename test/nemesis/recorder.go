@@ -21,7 +21,7 @@ const anonymous = "anonymous"
 // dumpSQL: the audit in the order of its commits. Rows of one transaction stay in the order of their writing.
 const dumpSQL = `select floor(extract(epoch from w.at) * 1000000)::bigint, floor(extract(epoch from w.begun) * 1000000)::bigint,
 	floor(extract(epoch from pg_xact_commit_timestamp(w.xid::xid)) * 1000000)::bigint as committed,
-	w.serial, w.xid::text, coalesce(w.executor, case when w.login = any ($1) then '` + anonymous + `' else '' end), w.source, w.key, w.old, w.new
+	w.serial, w.xid::text, w.server, coalesce(w.executor, case when w.login = any ($1) then '` + anonymous + `' else '' end), w.source, w.key, w.old, w.new
   from audit.write w order by committed, w.serial`
 
 // recorder writes the history of a run.
@@ -66,7 +66,7 @@ func (r *recorder) dump(ctx context.Context, s *site) error {
 	}
 	e := checker.Event{Kind: checker.Write}
 	var before, after []byte
-	_, err = pgx.ForEachRow(rows, []any{&e.At, &e.Begun, &e.Commit, &e.Serial, &e.Xid, &e.Executor, &e.Table, &e.Key, &before, &after}, func() error {
+	_, err = pgx.ForEachRow(rows, []any{&e.At, &e.Begun, &e.Commit, &e.Serial, &e.Xid, &e.Server, &e.Executor, &e.Table, &e.Key, &before, &after}, func() error {
 		e.Old, e.New = nil, nil
 		for _, half := range []struct {
 			text []byte

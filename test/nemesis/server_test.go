@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -75,8 +76,9 @@ func TestAPromotedStandbyIsTheServer(t *testing.T) {
 }
 
 // A promotion may lose commits that a worker still remembers: it goes on behind steps whose effects and checkpoints are
-// gone, and the workflow succeeds without them. So it ends every lease, at once; a fresh executor may write.
-func TestAPromotionEndsEveryLease(t *testing.T) {
+// gone, and the workflow succeeds without them. So no lease is valid until its executor has rejoined. One of an earlier
+// release cannot do that; a fresh executor may write.
+func TestAPromotionSuspendsEveryLease(t *testing.T) {
 	t.Parallel()
 	k := broken(t, small())
 	as := func(id uuid.UUID, sql string, args ...any) error {
@@ -94,14 +96,21 @@ func TestAPromotionEndsEveryLease(t *testing.T) {
 		require.NoError(t, as(id, runSQL, "a", 0, id.String()))
 		return id
 	}
-	before := register()
-	_, err := k.promote(false)(t.Context(), strike{Kind: switchAsync}, nil)
+	before, rejoining := register(), register()
+	_, err := k.s.pool.Exec(t.Context(), `update workflow_coordination.executor set rejoins = true where executor_id = $1`, rejoining)
 	require.NoError(t, err)
-	for _, refused := range []error{as(before, runSQL, "a", 1, before.String()), as(before, `select workflow_coordination.check_lease($1)`, before)} {
-		var pg *pgconn.PgError
-		require.ErrorAs(t, refused, &pg, "a lease outlived a promotion")
-		require.Equal(t, "KF002", pg.Code)
+	_, err = k.promote(false)(t.Context(), strike{Kind: switchAsync}, nil)
+	require.NoError(t, err)
+	for id, code := range map[uuid.UUID]string{before: "KF002", rejoining: "KF010"} {
+		for _, refused := range []error{as(id, runSQL, "a", 1, id.String()), as(id, `select workflow_coordination.check_lease($1)`, id)} {
+			var pg *pgconn.PgError
+			require.ErrorAs(t, refused, &pg, "a lease outlived a promotion")
+			require.Equal(t, code, pg.Code)
+		}
+		require.NoError(t, as(id, `select workflow_coordination.rejoin_executor($1, null)`, id))
 	}
+	require.NoError(t, as(rejoining, runSQL, "a", 1, rejoining.String()))
+	require.ErrorContains(t, as(before, runSQL, "a", 1, before.String()), "KF002")
 	const expires = `select (extract(epoch from expires_at) * 1000)::bigint from workflow_coordination.executor where executor_id = $1`
 	var was, is int64
 	require.NoError(t, k.s.ask(t.Context(), &was, expires, before))
@@ -109,6 +118,42 @@ func TestAPromotionEndsEveryLease(t *testing.T) {
 	require.NoError(t, k.s.ask(t.Context(), &is, expires, before))
 	require.Equal(t, was, is, "not renewed")
 	register()
+}
+
+// An adopted database has no guards, so only the admission of its sessions keeps a write from passing the check of the runs.
+func TestNoSessionWritesToAPromotedStandbyBeforeTheCheck(t *testing.T) {
+	t.Parallel()
+	o := small()
+	o.Adopted, o.Timing = true, 1
+	k, id := broken(t, o), uuid.New()
+	pool, err := (&straggler{url: k.s.url(k.s.front, k.s.logins.Owner), o: o}).open(t.Context(), id)
+	require.NoError(t, err)
+	defer pool.Close()
+	var passes atomic.Bool
+	config := leaseConfig(lease.Owner{ExecutorID: id, Application: application, Version: versionOf(0)}, o.profile(), pool)
+	config.Patient, config.Check = true, func(context.Context, pgx.Tx, lease.Change) error {
+		if !passes.Load() {
+			return errors.New("the runs have not been checked yet")
+		}
+		return nil
+	}
+	held, err := lease.Acquire(t.Context(), config)
+	require.NoError(t, err)
+	defer held.Abandon(t.Context())
+	write := func() error {
+		_, err := pool.Exec(t.Context(), runSQL, "a", 0, id.String())
+		return err
+	}
+	require.NoError(t, write())
+
+	_, err = k.promote(false)(t.Context(), strike{Kind: switchAsync}, nil)
+	require.NoError(t, err)
+	pool.Reset()
+	require.ErrorContains(t, write(), "KF010", "a session wrote before the check")
+
+	passes.Store(true)
+	require.NoError(t, held.RunOnce(t.Context()))
+	require.NoError(t, write())
 }
 
 // A server whose disk was full answers again when there is room.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"log/slog"
 	"math/rand/v2"
 	"time"
 
@@ -9,7 +10,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/lease"
+	"github.com/kesita/platform/coordination/timing"
 )
 
 const renewSQL = `select workflow_coordination.renew_executor($1)`
@@ -54,9 +57,11 @@ func (g *straggler) live(ctx context.Context) error {
 	born, limits := time.Now(), g.o.profile()
 	limits.Lease, limits.Transaction = g.lease, g.lease-time.Millisecond
 	owner := lease.Owner{ExecutorID: id, Application: application, Version: versionOf(0)}
-	if _, err := lease.Acquire(ctx, lease.Config{Owner: owner, Timing: limits, Control: pool}); err != nil {
+	held, err := lease.Acquire(ctx, leaseConfig(owner, limits, pool))
+	if err != nil {
 		return err
 	}
+	defer held.Abandon(ctx)
 	if g.across {
 		_ = pause(ctx, g.lease-300*time.Millisecond-time.Since(born))
 	}
@@ -74,6 +79,14 @@ func (g *straggler) live(ctx context.Context) error {
 		_ = pause(ctx, retry)
 	}
 	return nil
+}
+
+// leaseConfig describes a lease that is never started. It still rejoins when one of its sessions finds another server.
+func leaseConfig(owner lease.Owner, limits timing.Timing, pool *pgxpool.Pool) lease.Config {
+	return lease.Config{
+		Owner: owner, Timing: limits, Control: pool, Connection: pool.Config().ConnConfig,
+		Log: event.New(slog.New(slog.DiscardHandler)), Lost: func(error) {},
+	}
 }
 
 // open returns a pool with the executor's ID. In an adopted database, it has its sessions admitted.

@@ -10,10 +10,14 @@ import (
 const (
 	RuleFence      = "no guarded write after the revocation of its executor"
 	RuleExpiry     = "no guarded statement begins after its lease expired"
+	RuleRenewal    = "only a patient executor renews a lease that has run out, and nobody one that was ended"
+	RuleRejoin     = "no executor writes to a restarted or different server before it has rejoined"
+	RuleIdle       = "a connected worker that holds no work is not taken over"
+	RulePatience   = "a patient worker ends itself only for a lease that was ended, or for a stall of its own"
 	RuleAlive      = "work is taken only from executors whose lease has ended"
 	RuleIsolation  = "no claim crosses a version, and nothing crosses an application"
 	RuleTogether   = "a revocation requeues the work in the same commit, except for locked rows"
-	RuleBlame      = "no workflow loses an attempt for a crash that another one is known to have caused"
+	RuleBlame      = "no workflow loses an attempt for an outage, or for a crash that another one is known to have caused"
 	RuleAccepted   = "no accepted workflow is lost"
 	RuleEffect     = "a workflow that succeeded took effect"
 	RuleTerminal   = "terminal states are never left"
@@ -66,6 +70,7 @@ func rules() []func(*history) {
 	return []func(*history){
 		(*history).checkFence, (*history).checkExpiry, (*history).checkRows, (*history).checkIsolation, (*history).checkAccepted, (*history).checkTakeovers,
 		(*history).checkEarly, (*history).checkSelfStop, (*history).checkHealth, (*history).checkQuarantines, (*history).checkRest,
+		(*history).checkRenewals, (*history).checkRejoins, (*history).checkIdle, (*history).checkPatience,
 	}
 }
 

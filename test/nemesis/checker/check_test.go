@@ -130,7 +130,7 @@ func TestAGoodHistoryBreaksNoRule(t *testing.T) {
 	require.Equal(t, int64(second/2), report.SlowestTakeover)
 	for _, rule := range []string{
 		RuleFence, RuleExpiry, RuleTogether, RuleAccepted, RuleEffect, RuleTerminal, RuleAttempts, RuleExhausted, RulePreserved,
-		RuleCaps, RuleTakeover, RuleSelfStop, RuleHealth, RuleQuarantine, RuleRest, RuleAlive, RuleIsolation, RuleBlame,
+		RuleCaps, RuleTakeover, RuleSelfStop, RuleHealth, RuleQuarantine, RuleRest, RuleAlive, RuleIsolation, RuleBlame, RuleRenewal, RuleRejoin,
 	} {
 		require.Positive(t, report.Checks[rule], rule)
 	}
@@ -259,6 +259,12 @@ func spoilRest() map[string]spoiled {
 		"AnEarlyTakeoverAfterAShortFreeze": {RuleEarly, func(s *story) {
 			s.drop(func(e Event) bool { return e.Kind == Exited && e.Process == "w1.1" })
 			s.tell(9, Event{Kind: Fault, Name: "freeze", Target: "w1", Until: 11 * second, Count: 1})
+			s.find("recover A", "executor").New.Vanished = "gone"
+		}},
+		"AnEarlyTakeoverOfAnIdleWorker": {RuleIdle, func(s *story) {
+			s.drop(func(e Event) bool { return e.Kind == Exited && e.Process == "w1.1" || e.Xid == "claim a" })
+			s.find("recover A", "workflow_status").Old.Status = enqueued
+			s.tell(7, Event{Kind: Fault, Name: "freeze", Target: "w1", Until: 11 * second, Count: 1})
 			s.find("recover A", "executor").New.Vanished = "gone"
 		}},
 		"AWorkerThatLivesOn": {RuleSelfStop, func(s *story) {

@@ -56,6 +56,11 @@ func (h *history) checkExpiry() {
 			continue
 		}
 		until := h.validUntil(w.Executor, w.Begun)
+		for _, r := range h.renewed[w.Executor] {
+			if r.Xid == w.Xid && r.Serial < w.Serial { // the check of the runs, which commits with its renewal
+				until = max(until, r.New.Expires)
+			}
+		}
 		h.checked(RuleExpiry)
 		switch {
 		case until == 0:

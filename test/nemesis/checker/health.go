@@ -54,8 +54,16 @@ func (h *history) ready(process string, is span, launch Event) {
 	if end, over := h.ended[launch.Executor]; over {
 		valid = min(valid, end.Commit)
 	}
-	since := max(valid+h.header.Renew, is.from)
-	if late := is.until - since - h.frozen(process, span{since, is.until}); late > h.header.Slack {
-		h.violate(RuleHealth, process, fmt.Sprintf("was ready %s longer than its lease allows", milliseconds(late)), is.until)
+	lapses := []span{{valid, is.until}}
+	for i, next := range renewals[1:] {
+		if expired := renewals[i].New.Expires; next.New.Patient && expired < next.At {
+			lapses = append(lapses, span{expired, next.At})
+		}
+	}
+	for _, lapse := range lapses {
+		since, until := max(lapse.from+h.header.Renew, is.from), min(lapse.until, is.until)
+		if late := until - since - h.frozen(process, span{since, until}); late > h.header.Slack {
+			h.violate(RuleHealth, process, fmt.Sprintf("was ready %s longer than its lease allows", milliseconds(late)), until)
+		}
 	}
 }

@@ -65,11 +65,13 @@ type Event struct {
 	Operation string `json:"operation,omitempty"`
 	Reason    string `json:"reason,omitempty"`
 
-	// Write: Commit is when its transaction committed, Begun when its statement began, At when the row was written.
+	// Write: Commit is when its transaction committed, Begun when its statement began, At when the row was written. Server is the
+	// timeline() of that moment.
 	Commit int64  `json:"commit,omitempty"`
 	Begun  int64  `json:"begun,omitempty"`
 	Serial int64  `json:"serial,omitempty"`
 	Xid    string `json:"xid,omitempty"`
+	Server string `json:"server,omitempty"`
 	Table  string `json:"table,omitempty"`
 	Key    string `json:"key,omitempty"`
 	Old    *Row   `json:"old,omitempty"`
@@ -128,6 +130,10 @@ type Row struct {
 	Timeline string   `json:"timeline,omitempty"`
 	Culprits []string `json:"culprits,omitempty"`
 	Vanished string   `json:"vanished,omitempty"`
+	// Patient is set under NewContext. Heartbeat is the executor's last renewal, and Returned when it last rejoined.
+	Patient   bool  `json:"patient,omitempty"`
+	Heartbeat int64 `json:"heartbeat,omitempty"`
+	Returned  int64 `json:"returned,omitempty"`
 	// Work that is set aside; Group is the size of the group in which it last returned.
 	Group     int  `json:"group,omitempty"`
 	Signalled bool `json:"signalled,omitempty"`

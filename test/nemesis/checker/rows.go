@@ -157,7 +157,8 @@ func (r *replay) taken(w Event, move Row) {
 	}
 }
 
-// blame: where a lost worker named culprits, only they lose an attempt. Where it did not, nobody loses its last one in a group.
+// blame: where a lost worker named culprits, only they lose an attempt. Where it did not, nobody loses one if the server has
+// changed since its last renewal, and nobody loses its last one in a group.
 func (r *replay) blame(w Event, move Row) {
 	end, over := r.ended[w.Old.Executor]
 	if !over || move.Cause != "expired" && move.Cause != "revoked" {
@@ -167,6 +168,8 @@ func (r *replay) blame(w Event, move Row) {
 	switch culprits := end.New.Culprits; {
 	case culprits != nil && slices.Contains(culprits, w.Key) == (move.Refunds > 0):
 		r.violate(RuleBlame, w.Key, fmt.Sprintf("got %d attempts back, and its worker blamed %v", move.Refunds, culprits), w.Commit)
+	case culprits == nil && end.New.Timeline != w.Server && move.Refunds == 0:
+		r.violate(RuleBlame, w.Key, "lost an attempt although the server had restarted or changed", w.Commit)
 	case culprits == nil && w.New.Attempts >= r.header.MaxAttempts && r.group[w.Key] > 1:
 		r.violate(RuleBlame, w.Key, fmt.Sprintf("lost its last attempt in a group of %d", r.group[w.Key]), w.Commit)
 	}

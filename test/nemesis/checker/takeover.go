@@ -54,7 +54,8 @@ func gaps(of span, by []span) []span {
 
 // checkTakeovers: from the expiry of a lease to its revocation it takes a scan, and the longest transaction that may hold the
 // lease's row, of the time in which somebody could scan. Not counted: faults of the database and what a worker needs to get
-// over one, and times in which no other worker was ready, awake and reachable.
+// over one, and times in which no other worker was ready, awake and reachable. For a patient executor, neither is the time in which
+// it was idle and connected, or in which its peers let it come back.
 func (h *history) checkTakeovers() {
 	obstructed := h.obstructions()
 	for executor, end := range h.ended {
@@ -64,12 +65,15 @@ func (h *history) checkTakeovers() {
 		expired := h.validUntil(executor, end.Commit)
 		late := span{expired, end.Commit}
 		if late.until <= late.from {
-			if by := h.renewed[end.Executor]; len(by) == 0 || by[0].New.Timeline == end.New.Timeline { // else a promotion ended it
+			if end.New.Timeline == end.Server { // else it was the lease of an earlier server
 				h.violate(RuleAlive, executor, "was revoked before its lease expired", end.Commit)
 			}
 			continue
 		}
 		hindered := slices.Concat(h.idle(executor, late), obstructed, h.locked(executor))
+		if end.New.waits() {
+			hindered = append(hindered, h.spared(executor, late)...)
+		}
 		took := late.until - late.from - covered(late, merge(hindered))
 		if took == 0 {
 			continue // nobody could have been late: nothing is proven
@@ -96,18 +100,27 @@ func (h *history) checkEarly() {
 		}
 		h.checked(RuleEarly)
 		process := h.process[executor]
-		over := func(e Event) bool {
-			return e.Process == process && e.At <= end.Commit && (e.Kind == Exited || e.Operation == "executor_watchdog" || e.Operation == "executor_shutdown")
-		}
-		hurt := func(f Event) bool {
-			harmless := slices.Contains([]string{"freeze", "freeze in write", "kill", "cancel workflow", "move clock"}, f.Name)
-			return !harmless && (f.Target == "" || f.Target == place(process)) && f.At <= end.Commit && end.Commit <= f.Until+h.header.Lease
-		}
 		silent := h.header.Silence > 0 && h.frozen(process, span{end.Commit - h.header.Lease, end.Commit}) >= h.header.Silence
-		if !silent && !slices.ContainsFunc(h.life, over) && !slices.ContainsFunc(h.logs, over) && !slices.ContainsFunc(h.faults, hurt) {
+		if !silent && !h.over(process, end.Commit) && !h.hurt(process, span{end.Commit - h.header.Lease, end.Commit}) {
 			h.violate(RuleEarly, executor, "was alive and connected", end.Commit)
 		}
 	}
+}
+
+// over reports whether a process had ended or begun to stop by a time.
+func (h *history) over(process string, at int64) bool {
+	ends := func(e Event) bool {
+		return e.Process == process && e.At <= at && (e.Kind == Exited || e.Operation == "executor_watchdog" || e.Operation == "executor_shutdown")
+	}
+	return slices.ContainsFunc(h.life, ends) || slices.ContainsFunc(h.logs, ends)
+}
+
+// hurt reports whether a fault hit the connections of a process during a span.
+func (h *history) hurt(process string, during span) bool {
+	return slices.ContainsFunc(h.faults, func(f Event) bool {
+		harmless := slices.Contains([]string{"freeze", "freeze in write", "kill", "cancel workflow", "move clock"}, f.Name)
+		return !harmless && (f.Target == "" || f.Target == place(process)) && f.At <= during.until && during.from <= f.Until
+	})
 }
 
 // obstructions are the faults that hit everybody, each with what it takes to get over it.
@@ -139,35 +152,39 @@ func (h *history) idle(lost string, of span) []span {
 
 // able are the spans in which a process other than the lost one, of its version, was ready and under no fault of its own.
 func (h *history) able(lost string) []span {
-	began := map[string]int64{}
+	began := map[string]Event{}
 	var spans []span
-	add := func(process string, from, until int64) {
+	add := func(ready Event, until int64) {
+		process := ready.Process
 		if process == h.process[lost] && process != "" {
 			return
 		}
 		var hit []span
+		if h.ended[lost].New.waits() {
+			hit = h.lenient(ready.Executor)
+		}
 		for _, f := range h.faults {
 			if f.Target == place(process) {
 				hit = append(hit, h.hindered(f))
 			}
 		}
-		spans = append(spans, gaps(span{from, until}, merge(hit))...)
+		spans = append(spans, gaps(span{ready.At, until}, merge(hit))...)
 	}
 	for _, x := range h.life {
 		switch x.Kind {
 		case Ready:
 			if h.home[x.Executor] == h.home[lost] {
-				began[x.Process] = x.At
+				began[x.Process] = x
 			}
 		case Exited:
-			if from, was := began[x.Process]; was {
-				add(x.Process, from, x.At)
+			if ready, was := began[x.Process]; was {
+				add(ready, x.At)
 				delete(began, x.Process)
 			}
 		}
 	}
-	for process, from := range began {
-		add(process, from, h.end)
+	for _, ready := range began {
+		add(ready, h.end)
 	}
 	return spans
 }
@@ -186,7 +203,7 @@ func (h *history) hindered(f Event) span {
 
 // checkSelfStop: a process ends within the watchdog's time and the forced exit after the last renewal that the database
 // granted it; time in which it was frozen does not count. A start that failed after its lease was granted may go on without
-// one: it is an executor no more once it starts anew.
+// one: it is an executor no more once it starts anew. A patient worker waits instead; see checkPatience.
 func (h *history) checkSelfStop() {
 	last := map[string]string{} // the newest executor of each process
 	for _, l := range h.logs {
@@ -202,7 +219,7 @@ func (h *history) checkSelfStop() {
 	}
 	for _, x := range h.life {
 		renewals := h.renewed[last[x.Process]]
-		if x.Kind != Exited || len(renewals) == 0 || h.end > 0 && x.At > h.end {
+		if x.Kind != Exited || len(renewals) == 0 || renewals[0].New.Patient || h.end > 0 && x.At > h.end {
 			continue
 		}
 		heartbeat := renewals[len(renewals)-1].New.Expires - h.header.Lease
