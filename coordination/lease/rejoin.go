@@ -67,6 +67,9 @@ func timeSince(t time.Time) time.Duration {
 // visit implements admission.Holder.Visit. Sessions that arrive together share one attempt, and a server on which it
 // fails is not tried again for Timing.LeaseCheckRetry.
 func (l *Lease) visit(ctx context.Context, server admission.Server) {
+	if l.config.Connection == nil { // the lease is never renewed
+		return
+	}
 	done := l.visits.DoChan(server.Started+server.Reset, func() (any, error) {
 		l.renewMu.Lock()
 		defer l.renewMu.Unlock()
