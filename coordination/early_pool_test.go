@@ -138,6 +138,37 @@ func TestEarlyPool_AnApplicationThatUsesEveryConnectionDoesNotEndItsProcess(t *t
 	}
 }
 
+// The SDK's longest pause between two polls does not scale, so this takes more than two minutes.
+func TestEarlyPool_AQueueThatGetsNoConnectionEndsNoProcessHoweverBusyThePoolIs(t *testing.T) {
+	d, pace := adoptedWithNotes(t), hurried()
+	pool := earlyPool(t, d.WorkerURL+"&pool_max_conns=3")
+	a := openPlain(t, dbos.Config{AppName: fixture.Application, ApplicationVersion: "1", SystemDBPool: pool}, coordination.WithTiming(pace))
+	_, err := dbos.RegisterQueue(a.sdk, "orders")
+	require.NoError(t, err)
+	a.launch(t, func(dbos.Context, string) (string, error) { return "done", nil })
+	var held []*pgxpool.Conn
+	for range 2 { // the SDK listens on the third
+		conn, err := pool.Acquire(t.Context())
+		require.NoError(t, err)
+		t.Cleanup(conn.Release)
+		held = append(held, conn)
+	}
+	client, err := dbos.NewClient(t.Context(), dbos.ClientConfig{DatabaseURL: d.OwnerURL, AppName: fixture.Application})
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = dbos.Shutdown(client, time.Second) })
+	_, err = dbos.Enqueue[string](client, "orders", "order", "", dbos.WithEnqueueWorkflowID("one"), dbos.WithEnqueueApplicationVersion("1"))
+	require.NoError(t, err)
+	select {
+	case <-a.Verdict():
+		t.Fatal("the watchdog tripped")
+	case <-time.After(pace.BacklogStall(timing.Production().ClaimBackoff) + 3*pace.Monitor):
+	}
+	for _, conn := range held {
+		conn.Release()
+	}
+	harness.Watch(t, d).AwaitStatus(t, "SUCCESS", "one")
+}
+
 func TestEarlyPool_ARevocationEndsTheSessionsFromBeforeTheLease(t *testing.T) {
 	d, ctx := adoptedWithNotes(t), t.Context()
 	pool := earlyPool(t, d.WorkerURL)

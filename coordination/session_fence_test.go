@@ -17,6 +17,7 @@ import (
 
 	"github.com/kesita/platform/coordination"
 	"github.com/kesita/platform/coordination/inspect"
+	"github.com/kesita/platform/coordination/internal/admission"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/pgerr"
@@ -322,11 +323,18 @@ func TestSessionFence_ASessionOnAStandbyReadsAndNeverWritesWithoutAnAdmission(t 
 	require.ErrorContains(t, writeNote(t.Context(), idle), "25006")
 
 	require.NoError(t, standby.Promote(t.Context()))
-	require.ErrorContains(t, writeNote(t.Context(), inTransaction), "25006")
+	require.ErrorContains(t, writeNote(t.Context(), inTransaction), "KF010")
 	_, err := idle.Exec(t.Context(), `begin read write`)
-	require.ErrorContains(t, err, "KF002", "the lease was granted before the promotion")
+	require.NoError(t, err)
+	require.ErrorContains(t, writeNote(t.Context(), idle), "KF010", "the lease was granted before the promotion")
+	_, err = idle.Exec(t.Context(), `rollback`)
+	require.NoError(t, err)
 
+	// This lease is never renewed, so the test moves it to the new server.
 	d.Exec(t, d.OwnerURL, `update workflow_coordination.executor set timeline = workflow_coordination.timeline()`)
+	server, err := admission.Identify(t.Context(), d.Connect(t, d.OwnerURL).PgConn())
+	require.NoError(t, err)
+	admission.Of(h.ExecutorID).Arrive(server)
 	require.NoError(t, writeNote(t.Context(), idle))
 	takeOverLost(t, d, hold(t, d.OwnerURL), h.ExecutorID)
 	require.Error(t, writeNote(t.Context(), idle))

@@ -21,6 +21,9 @@ import (
 	"github.com/kesita/platform/test/harness/fixture"
 )
 
+// pendingWork gives an executor a claim. Without one, it would not be taken over for being silent.
+const pendingWork = `insert into dbos.workflow_status (workflow_uuid, status, executor_id, application_name, application_version) values ('one', 'PENDING', $1, $2, '1')`
+
 // launchHooked returns an application with a short time of silence, whose SystemDBPool has hooks.
 func launchHooked(t *testing.T, o *harness.Observer, url string, hooks func(*pgxpool.Config)) *plainApp {
 	t.Helper()
@@ -74,6 +77,7 @@ func TestSilence_AWorkerWhoseLoginWasRotatedIsNotTakenOver(t *testing.T) {
 	o, logins := harness.Watch(t, d), newRotation(t, d)
 	a := launchHooked(t, o, d.WorkerURL, logins.hook)
 	logins.rotate(t, d, a)
+	o.Exec(t, pendingWork, a.id(), fixture.Application)
 	d.As(t, a.ExecutorID()) // an idle session with the former login
 	launchHooked(t, o, d.WorkerURL, nil)
 	launchHooked(t, o, d.WorkerURL, logins.hook)
@@ -88,6 +92,7 @@ func TestSilence_AWorkerWhoseLoginWasRotatedIsTakenOverWhenItsHostIsLost(t *test
 	lost := launchHooked(t, o, through, logins.hook)
 	t.Cleanup(network.Heal)
 	logins.rotate(t, d, lost)
+	o.Exec(t, pendingWork, lost.id(), fixture.Application)
 	peer := launchHooked(t, o, d.WorkerURL, logins.hook)
 	network.Silence()
 	harness.Await(t, "the peer finds it silent", func() bool { return peer.log.count(event.Recovery, event.PeerSilent) == 1 })
@@ -122,8 +127,7 @@ func TestSilence_AHookOfThePoolCausesNoTakeover(t *testing.T) {
 			a := launchHooked(t, o, d.AdminURL, hooks(d.Owner.Name))
 			id := a.ExecutorID().String()
 			// A new worker watches a peer with pending work even if it has never seen one of its sessions.
-			o.Exec(t, `insert into dbos.workflow_status (workflow_uuid, status, executor_id, application_name, application_version) values ('one', 'PENDING', $1, $2, '1')`,
-				id, fixture.Application)
+			o.Exec(t, pendingWork, id, fixture.Application)
 			launchHooked(t, o, d.AdminURL, hooks(d.Owner.Name))
 			requireLeaseHolds(t, o, id)
 		})
