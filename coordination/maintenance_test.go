@@ -32,6 +32,8 @@ type bank struct {
 	network *harness.Proxy
 	url     string
 	scripts map[string]transfer
+	// options are those of the plain steps.
+	options []dbos.StepOption
 	gates   sync.Map
 }
 
@@ -90,7 +92,11 @@ func (b *bank) open(t *testing.T, pace timing.Timing) *plainApp {
 		})
 	})
 	return a.launch(t, func(ctx dbos.Context, id string) (string, error) {
-		return run(id, func(name string, do func(context.Context) error) error { return a.step(ctx, name, do) })
+		return run(id, func(name string, do func(context.Context) error) error {
+			options := append([]dbos.StepOption{dbos.WithStepName(name)}, b.options...)
+			_, err := dbos.RunAsStep(ctx, func(ctx context.Context) (string, error) { return name, do(ctx) }, options...)
+			return err
+		})
 	})
 }
 
@@ -291,6 +297,33 @@ func TestMaintenance_ARunContinuesOnlyIfTheServerHasWhatItReliesOn(t *testing.T)
 		require.Equal(t, "0", o.Text(t, `select count(*) from shop.orders where id like '% claim %'`), "a workflow that the server never had leaves no credit")
 		require.Zero(t, a.exit.Load())
 	})
+}
+
+// The SDK repeats a step whatever its error is, and a discarded run gets nothing but errors.
+func TestMaintenance_ADiscardedRunDoesNotKeepItsWorkflowUntilItsRetriesAreUsedUp(t *testing.T) {
+	t.Parallel()
+	for name, call := range map[string]func(context.Context, *plainApp, string) error{
+		"Statement": execute(addOrder, "credit"),
+		"Request":   func(ctx context.Context, a *plainApp, _ string) error { return a.ConfirmLease(ctx) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := newBank(t, true)
+			b.options = []dbos.StepOption{dbos.WithStepMaxRetries(100_000), dbos.WithStepMaxInterval(200 * time.Millisecond)}
+			b.scripts = map[string]transfer{"retries": {inTurn(b.await("begin"), execute(addOrder, "debit")), inTurn(b.await("end"), call)}}
+			a := b.open(t, patient())
+			ids := b.submit(t, a, "retries")
+			awaitRuns(t, "at begin", 2, a)
+			b.failOver(t, a, func() { close(b.gate("begin")); awaitRuns(t, "at end", 2, a) })
+			close(b.gate("end"))
+
+			o := harness.Watch(t, b.d)
+			for _, id := range ids {
+				o.AwaitStatus(t, "SUCCESS", id)
+				require.Equal(t, "1", o.Text(t, readOrders, id+" debit"))
+			}
+		})
+	}
 }
 
 func TestMaintenance_AWriteWithoutTheStepsContextIsNotOverlooked(t *testing.T) {

@@ -41,8 +41,9 @@ func (managedRuns) fenceOf(ctx context.Context) *runfence.Run {
 // surrender does nothing, because a run of package workflow notices that its fence has ended.
 func (managedRuns) surrender(string) {}
 
-// noteFault does nothing, because package workflow examines the errors of its steps.
+// noteFault and noteRefusal do nothing, because package workflow examines the errors of its steps.
 func (managedRuns) noteFault(context.Context, error) {}
+func (managedRuns) noteRefusal(context.Context)      {}
 
 // plainRuns adds the workflows that are registered directly with the SDK.
 type plainRuns struct {
@@ -56,6 +57,7 @@ func (p plainRuns) inRun(ctx context.Context) bool {
 func (p plainRuns) fenceOf(ctx context.Context) *runfence.Run { return p.plain.FenceOf(ctx) }
 func (p plainRuns) surrender(workflowID string)               { p.plain.Surrender(workflowID) }
 func (p plainRuns) noteFault(ctx context.Context, err error)  { p.plain.Fault(ctx, err) }
+func (p plainRuns) noteRefusal(ctx context.Context)           { p.plain.Refused(ctx) }
 
 // Running implements monitor.Host.
 func (p plainRuns) Running() []string {

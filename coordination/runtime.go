@@ -121,6 +121,8 @@ type runs interface {
 	surrender(workflowID string)
 	// noteFault keeps the failure of a call that Kesita delayed or cancelled from becoming a step's result.
 	noteFault(ctx context.Context, err error)
+	// noteRefusal is called when a request was refused because its run has been ended.
+	noteRefusal(ctx context.Context)
 }
 
 // drain is the state of a worker that stops.

@@ -98,6 +98,7 @@ func (r *Runtime) confirm(ctx context.Context, check func(context.Context) (time
 		left, err := check(context.WithoutCancel(ctx))
 		switch {
 		case r.runs.fenceOf(ctx).Ended():
+			r.runs.noteRefusal(ctx)
 			return runfence.ErrEnded
 		case err == nil && left >= r.config.Timing.OutboundMinimum():
 			return ctx.Err()

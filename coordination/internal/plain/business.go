@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/kesita/platform/coordination/internal/runfence"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/pgerr"
 )
@@ -49,7 +50,10 @@ func (b Business) TraceQueryEnd(ctx context.Context, _ *pgx.Conn, q pgx.TraceQue
 }
 
 // TraceAcquireStart implements pgxpool.AcquireTracer.
-func (Business) TraceAcquireStart(ctx context.Context, _ *pgxpool.Pool, _ pgxpool.TraceAcquireStartData) context.Context {
+func (b Business) TraceAcquireStart(ctx context.Context, _ *pgxpool.Pool, _ pgxpool.TraceAcquireStartData) context.Context {
+	if errors.Is(ctx.Err(), runfence.ErrEnded) {
+		b.Runs.Refused(ctx)
+	}
 	return ctx
 }
 

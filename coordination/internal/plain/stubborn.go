@@ -47,6 +47,15 @@ func (r *Runs) noteRefusal(ctx context.Context, own *run, inTransaction bool) {
 	}
 }
 
+// Refused is called when a discarded run is refused a connection of the application, or a request. The SDK tries a step
+// again whatever its error is, so a step with many retries makes its run stubborn too.
+func (r *Runs) Refused(ctx context.Context) {
+	if own := r.of(ctx); own != nil && undocumented.InStep() {
+		r.noteRefusal(ctx, own, false)
+		r.stopIfStubborn(own)
+	}
+}
+
 // isStubborn reports whether it is time to stop the run by force. The caller holds mu.
 func (r *Runs) isStubborn(d *departure) bool {
 	if d.released {
