@@ -27,6 +27,21 @@
       coordination/timing.QuickSearch is new: Package dispatch needs it, and all durations are in package timing.
       coordination/timing.GuardRemoval is new: &duration Package migrate needs it, and all durations are in package timing.
       coordination/timing.LongestFreeze is new: *duration
+      coordination/timing.LongestSDKRetry is new: Package monitor needs it, and all durations are in package timing.
+      coordination/event.ServerChanged is new: *signal
+      coordination/journal.Journal.CheckRuns is new: Package coordination checks its runs through it, and only package journal knows the tables of DBOS.
+      coordination/lease.Config.Check is new: &rejoin Package coordination takes part in the renewal that follows an outage through it.
+      coordination/lease.Config.AwaySince is new: *rejoin
+      coordination/lease.Config.Failed is new: *rejoin
+      coordination/lease.Config.Patient is new: *rejoin
+      coordination/lease.Change is new: *rejoin
+      coordination/lease.Change.Crashed is new: *rejoin
+      coordination/lease.Change.Kept is new: *rejoin
+      coordination/lease.Identity.ConnectionLimit is new: Package coordination sizes its pools by it.
+      coordination/monitor.Watchdog.Excuse is new: &excuse Package coordination tells the watchdog of an outage through it.
+      coordination/monitor.Watchdog.BePatient is new: *excuse
+      coordination/monitor.Watchdog.ExcusedWithin is new: *excuse
+      coordination/recovery.Config.Failed is new: *excuse
     output: &noGuards
       "no longer true: kesita adopt: .guarded[] is a string": &empty The list is still there. It is empty, because an adopted database's tables need no guard.
       "no longer true: kesita adopt: .left_out[] is a string": *empty
@@ -58,6 +73,8 @@
       "corpus: workflow_coordination.quarantine or one of its columns is gone": *moved
 
 # Commits between these releases whose databases have formats of their own. `make compat FORMATS=1` adds them to the data check.
+- commit: 1b4ab38795d6b6fb91cb91d4c18a733c94eab043 # coordination schema 8
+  checks: [formats]
 - commit: 764a9c088196e2d983c3338a2328949d59760406 # coordination schema 6
   checks: [formats]
 - commit: 0c36bbecf264b2e161d303248e12d28b97a8b0d3 # corpus 7

@@ -26,7 +26,8 @@ type table struct {
 	rows  []string
 }
 
-// TakeSnapshot reads all tables of the databases, except the one that notes the schema's version.
+// TakeSnapshot reads all tables of the databases, except the one that notes the schema's version. It leaves out the column that
+// identifies a lease's server, which a migration converts. The rolling upgrade shows that such a lease stays valid.
 // No worker may be running.
 func TakeSnapshot(t testing.TB, server *installation.Server, databases ...string) Snapshot {
 	t.Helper()
@@ -39,7 +40,8 @@ func TakeSnapshot(t testing.TB, server *installation.Server, databases ...string
 		require.NotEmpty(t, names)
 		for _, name := range names {
 			columns := server.Text(database, `select coalesce(string_agg(quote_ident(attname), ', ' order by attnum), '') from pg_attribute
-				where attrelid = $1::regclass and attnum > 0 and not attisdropped`, name)
+				where attrelid = $1::regclass and attnum > 0 and not attisdropped
+				  and (attrelid::regclass::text, attname::text) <> ('workflow_coordination.executor', 'timeline')`, name)
 			query := fmt.Sprintf("select row(%s)::text from %s", columns, name)
 			rows, err := server.Query(database, query)
 			require.NoError(t, err)
