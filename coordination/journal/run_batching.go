@@ -2,6 +2,8 @@ package journal
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -40,12 +42,26 @@ type batch struct {
 
 // call is one query. Once answered is true, err is its final result.
 type call struct {
+	// run is the run that has made the call, or nil.
+	run        *runfence.Run
 	sql        string
 	args, dest []any
 	answered   bool
 	err        error
 	// skipped is set if the call was part of a merged statement that did nothing for it.
 	skipped bool
+}
+
+// unlessEnded is a first argument that keeps a statement from being sent if the run of one of the calls has been ended.
+// pgx asks it after the session's admission, which is where a changed server makes the worker check its runs.
+type unlessEnded []*call
+
+// RewriteQuery implements pgx.QueryRewriter.
+func (calls unlessEnded) RewriteQuery(_ context.Context, _ *pgx.Conn, sql string, args []any) (string, []any, error) {
+	if slices.ContainsFunc(calls, func(c *call) bool { return c.run.Ended() }) {
+		return "", nil, runfence.ErrEnded
+	}
+	return sql, args, nil
 }
 
 type scanner func(dest ...any) error
@@ -55,9 +71,10 @@ func (s scanner) Scan(dest ...any) error { return s(dest...) }
 // QueryRow implements Connection. The query must return a row. It is not sent until Scan is called,
 // and it has committed when Scan returns nil.
 func (b *Batching) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
+	run, _ := runfence.From(ctx)
 	ctx = runfence.Detach(ctx) // the end of the first caller's run must not affect the others
 	return scanner(func(dest ...any) error {
-		c := &call{sql: sql, args: args, dest: dest}
+		c := &call{run: run, sql: sql, args: args, dest: dest}
 		own, first, before := b.join(c)
 		if first {
 			b.seal(before)
@@ -99,7 +116,7 @@ func (b *Batching) seal(before <-chan struct{}) {
 }
 
 func (b *Batching) sendAlone(ctx context.Context, c *call) {
-	c.answered, c.err = true, b.Pool.QueryRow(ctx, c.sql, c.args...).Scan(c.dest...)
+	c.answered, c.err = true, b.Pool.QueryRow(ctx, c.sql, append([]any{unlessEnded{c}}, c.args...)...).Scan(c.dest...)
 }
 
 // send runs the calls in one transaction. Calls that it leaves unanswered were rolled back or
@@ -112,7 +129,7 @@ func (b *Batching) send(ctx context.Context, calls []*call) {
 	}
 	var all pgx.Batch
 	var failed *call
-	all.Queue(runQueries.Get("limit_lock_wait"), timing.Batch.Milliseconds())
+	all.Queue(runQueries.Get("limit_lock_wait"), unlessEnded(calls), timing.Batch.Milliseconds())
 	for _, c := range queueMerged(&all, calls) {
 		all.Queue(c.sql, c.args...).QueryRow(func(r pgx.Row) error {
 			err := r.Scan(c.dest...)
@@ -123,6 +140,9 @@ func (b *Batching) send(ctx context.Context, calls []*call) {
 		})
 	}
 	err := b.SendBatch(context.WithoutCancel(ctx), &all).Close()
+	if errors.Is(err, runfence.ErrEnded) {
+		return
+	}
 	for _, c := range calls {
 		if err == nil && c.skipped {
 			continue
