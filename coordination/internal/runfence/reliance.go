@@ -1,7 +1,6 @@
 package runfence
 
 import (
-	"math/bits"
 	"slices"
 	"time"
 )
@@ -67,7 +66,8 @@ func later(a, b time.Time) time.Time {
 
 // Account is what the runs of a process rely on, by workflow ID.
 type Account struct {
-	// Running may continue if the server has their claims, and Checkpoints many checkpoints up to LastSteps.
+	// Running may continue if the server has their claims, and Checkpoints many consecutive checkpoints that end with
+	// LastSteps. A run has one entry for each such series, because a replay passes some checkpoints without reading them.
 	Running                []string
 	LastSteps, Checkpoints []int32
 	// Discarded have been ended already, or must be, because the server may have lost a write of their current step.
@@ -99,18 +99,23 @@ func (f *Fence) Account(running []string, kept time.Time) (a Account) {
 		case run.Ended(), later(relied.wrote, stray).After(certain):
 			a.Discarded = append(a.Discarded, id)
 		default:
-			last, count := relied.checkpoints()
-			a.Running, a.LastSteps, a.Checkpoints = append(a.Running, id), append(a.LastSteps, last), append(a.Checkpoints, count)
+			a.add(id, relied)
 		}
 	}
 	return a
 }
 
-func (r reliance) checkpoints() (last, count int32) {
-	for i, word := range r.steps {
-		last, count = int32(64*i+bits.Len64(word)-1), count+int32(bits.OnesCount64(word)) //nolint:gosec // the journal's step numbers have 32 bits
+// add lists a run that may continue. Its first entry may be an empty series.
+func (a *Account) add(id string, r reliance) {
+	var count int32
+	for step := range int32(64*len(r.steps) + 1) { //nolint:gosec // the journal's step numbers have 32 bits
+		if int(step/64) < len(r.steps) && r.steps[step/64]&(1<<(step%64)) != 0 {
+			count++
+		} else if count > 0 || step == 0 {
+			a.Running, a.LastSteps, a.Checkpoints = append(a.Running, id), append(a.LastSteps, step-1), append(a.Checkpoints, count)
+			count = 0
+		}
 	}
-	return last, count
 }
 
 // wroteWithoutRun notes that a step may just have written with a context that belongs to no run. It could be the step of any run.

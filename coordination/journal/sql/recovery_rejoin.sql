@@ -3,7 +3,7 @@
 -- there is there too.
 
 -- check_runs returns those of the workflows p_running whose runs must be discarded, because the executor lacks the
--- claim, or because fewer than p_counts checkpoints up to the steps p_lasts exist.
+-- claim, or because one of the p_counts checkpoints that end with the steps p_lasts is missing.
 --
 -- The worker itself puts back the claims of discarded runs, and those of p_discarded. This function puts back two kinds:
 --
@@ -34,8 +34,8 @@ begin
     update dbos.workflow_status w set status = 'DELAYED', delay_until_epoch_ms = floor(extract(epoch from clock_timestamp()) * 1000) + p_delay_ms
      where w.workflow_uuid = any (left_over) and w.status = 'ENQUEUED';
     return array(
-        select r.id from unnest(p_running, p_lasts, p_counts) r (id, last_step, checkpoints)
-         where r.checkpoints > (select count(*) from dbos.operation_outputs o where o.workflow_uuid = r.id and o.function_id <= r.last_step)
+        select distinct r.id from unnest(p_running, p_lasts, p_counts) r (id, last_step, checkpoints)
+         where r.checkpoints > (select count(*) from dbos.operation_outputs o where o.workflow_uuid = r.id and o.function_id between r.last_step - r.checkpoints + 1 and r.last_step)
             or r.id not in (select unnest(claims)) and not exists (
                select from dbos.workflow_status w where w.workflow_uuid = r.id and w.status = 'CANCELLED' and w.executor_id = p_executor::text));
 end
