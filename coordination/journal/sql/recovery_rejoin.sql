@@ -3,7 +3,8 @@
 -- there is there too.
 
 -- check_runs returns those of the workflows p_running whose runs must be discarded, because the executor lacks the
--- claim, or because one of the p_counts checkpoints that end with the steps p_lasts is missing.
+-- claim, or because one of the p_counts checkpoints that end with the steps p_lasts is missing. So must the parent of
+-- a claim that has no run any more, because the child's handle may hold an outcome that is gone.
 --
 -- The worker itself puts back the claims of discarded runs, and those of p_discarded. This function puts back two kinds:
 --
@@ -36,6 +37,7 @@ begin
     return array(
         select distinct r.id from unnest(p_running, p_lasts, p_counts) r (id, last_step, checkpoints)
          where r.checkpoints > (select count(*) from dbos.operation_outputs o where o.workflow_uuid = r.id and o.function_id between r.last_step - r.checkpoints + 1 and r.last_step)
+            or r.id in (select w.parent_workflow_id from dbos.workflow_status w where w.workflow_uuid = any (left_over))
             or r.id not in (select unnest(claims)) and not exists (
                select from dbos.workflow_status w where w.workflow_uuid = r.id and w.status = 'CANCELLED' and w.executor_id = p_executor::text));
 end
