@@ -28,6 +28,7 @@ func (r *run) begin() error {
 		if err := json.Unmarshal(first.Value, &r.continued); err != nil {
 			return r.abortOn(resultMismatch(0, continuedStep, err))
 		}
+		r.fence.Continued(r.continued)
 		r.skip()
 	}
 	return nil

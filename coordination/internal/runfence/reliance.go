@@ -9,6 +9,8 @@ import (
 type reliance struct {
 	// steps has a bit for each checkpoint that the run has read or written.
 	steps []uint64
+	// continued is how often workflow.Continue has replaced the history to which they belong.
+	continued int64
 	// covered is when the run began, or sent its latest checkpoint. If that is still there, so are the writes before it.
 	covered time.Time
 	// wrote is when a step of the run last may have written. cutOff is when one of its statements lost its connection
@@ -29,6 +31,11 @@ func (r *Run) Recorded(step int, sent time.Time) {
 	}
 	r.steps[step/64] |= 1 << (step % 64)
 	r.covered = later(r.covered, sent)
+}
+
+// Continued notes that the run relies on a history that workflow.Continue has begun, for the given time. r may be nil.
+func (r *Run) Continued(times int64) {
+	r.note(func(time.Time) { r.continued = times })
 }
 
 // Wrote notes that a step of the run may just have written. r may be nil.
@@ -70,6 +77,8 @@ type Account struct {
 	// LastSteps. A run has one entry for each such series, because a replay passes some checkpoints without reading them.
 	Running                []string
 	LastSteps, Checkpoints []int32
+	// Continued says for each entry how often the workflow's history has been replaced.
+	Continued []int64
 	// Discarded have been ended already, or must be, because the server may have lost a write of their current step.
 	Discarded []string
 	// CutOff are those of Discarded that may have brought the server down.
@@ -113,7 +122,7 @@ func (a *Account) add(id string, r reliance) {
 			count++
 		} else if count > 0 || step == 0 {
 			a.Running, a.LastSteps, a.Checkpoints = append(a.Running, id), append(a.LastSteps, step-1), append(a.Checkpoints, count)
-			count = 0
+			a.Continued, count = append(a.Continued, r.continued), 0
 		}
 	}
 }

@@ -33,7 +33,7 @@ select array(
                       and (w.started_at_epoch_ms is not null or not exists (select from workflow_coordination.set_aside k where k.workflow_id = w.workflow_uuid offset 0))))
 
 -- name: check_runs
-select workflow_coordination.check_runs($1, coalesce($2::text[], '{}'), $3, $4, $5, $6, $7, $8, $9, $10)
+select workflow_coordination.check_runs($1, coalesce($2::text[], '{}'), $3, $4, $5, $6, $7, $8, $9, $10, $11)
 
 -- name: note_waits
 select workflow_coordination.note_waits($1, $2, $3)

@@ -4,7 +4,8 @@
 
 -- check_runs returns those of the workflows p_running whose runs must be discarded, because the executor lacks the
 -- claim, or because one of the p_counts checkpoints that end with the steps p_lasts is missing. So must the parent of
--- a claim that has no run any more, because the child's handle may hold an outcome that is gone.
+-- a claim that has no run any more, because the child's handle may hold an outcome that is gone, and a run whose history
+-- has been replaced p_continued times, if the server has an earlier one.
 --
 -- The worker itself puts back the claims of discarded runs, and those of p_discarded. This function puts back two kinds:
 --
@@ -14,7 +15,7 @@
 --     checkpoints are gone. They are delayed by p_delay_ms, so that such an outcome meets no claim.
 --
 -- Locks: the caller's lease FOR KEY SHARE, then the workflows' rows, SKIP LOCKED. A skipped claim is later found as a stray.
-create or replace function workflow_coordination.check_runs(p_executor uuid, p_running text[], p_lasts integer[], p_counts integer[],
+create or replace function workflow_coordination.check_runs(p_executor uuid, p_running text[], p_lasts integer[], p_counts integer[], p_continued bigint[],
     p_discarded text[], p_cut_off text[], p_crashed boolean, p_delay_ms bigint, p_max_attempts integer, p_claim_ceiling integer) returns text[]
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 declare
@@ -35,8 +36,11 @@ begin
     update dbos.workflow_status w set status = 'DELAYED', delay_until_epoch_ms = floor(extract(epoch from clock_timestamp()) * 1000) + p_delay_ms
      where w.workflow_uuid = any (left_over) and w.status = 'ENQUEUED';
     return array(
-        select distinct r.id from unnest(p_running, p_lasts, p_counts) r (id, last_step, checkpoints)
+        select distinct r.id from unnest(p_running, p_lasts, p_counts, p_continued) r (id, last_step, checkpoints, continued)
          where r.checkpoints > (select count(*) from dbos.operation_outputs o where o.workflow_uuid = r.id and o.function_id between r.last_step - r.checkpoints + 1 and r.last_step)
+            or r.continued > 0 and not exists (
+               select from dbos.operation_outputs o
+                where (o.workflow_uuid, o.function_id, o.function_name, o.output) = (r.id, 0, 'kesita.continued', workflow_coordination.encoded(to_json(r.continued))))
             or r.id in (select w.parent_workflow_id from dbos.workflow_status w where w.workflow_uuid = any (left_over))
             or r.id not in (select unnest(claims)) and not exists (
                select from dbos.workflow_status w where w.workflow_uuid = r.id and w.status = 'CANCELLED' and w.executor_id = p_executor::text));
