@@ -34,7 +34,7 @@ func effectOf(sql string) effect {
 	switch {
 	case strings.Contains(strings.TrimRight(sql, ";"), ";"), strings.HasPrefix(sql, "/*"):
 		return writes
-	case word == "commit" || word == "end":
+	case word == "commit" && !strings.Contains(rest, "'") || word == "end": // COMMIT PREPARED names another transaction
 		return commits
 	case word != "" && !isAmong(openingWords, word):
 		return writes

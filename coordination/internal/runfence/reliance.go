@@ -47,15 +47,6 @@ func (r *Run) cut() {
 	r.note(func(now time.Time) { r.cutOff = now })
 }
 
-// committed moves the time of the run's writes to that of their commit.
-func (r *Run) committed() {
-	r.note(func(now time.Time) {
-		if r.wrote.After(r.covered) {
-			r.wrote = now
-		}
-	})
-}
-
 func (r *Run) note(change func(now time.Time)) {
 	if r != nil {
 		r.mu.Lock()

@@ -15,6 +15,8 @@ import (
 const (
 	// effectKey has the effect of the latest statement since the connection was acquired.
 	effectKey = "kesita.run.effect"
+	// unsavedKey is set while the connection's transaction may have written.
+	unsavedKey = "kesita.run.unsaved"
 	// warnedKey is set when the server has announced that it is ending the session, or the end has been judged.
 	warnedKey = "kesita.run.warned"
 )
@@ -48,6 +50,9 @@ func (t Tracer) ends(conn *pgx.Conn, err error) {
 	if e, noted := data[effectKey].(effect); noted {
 		t.noteEffect(conn, e)
 	}
+	if conn.PgConn().TxStatus() == 'I' {
+		delete(data, unsavedKey)
+	}
 	if err == nil || !conn.IsClosed() || data[warnedKey] != nil {
 		return
 	}
@@ -58,14 +63,15 @@ func (t Tracer) ends(conn *pgx.Conn, err error) {
 }
 
 func (t Tracer) noteEffect(conn *pgx.Conn, e effect) {
-	switch run := holderOf(conn); {
-	case e == reads:
-	case run == nil && undocumented.InStep():
-		t.Writes.wroteWithoutRun()
-	case e == commits:
-		run.committed()
-	default:
+	data := conn.PgConn().CustomData()
+	if e == reads || e == commits && data[unsavedKey] == nil {
+		return
+	}
+	data[unsavedKey] = true
+	if run := holderOf(conn); run != nil {
 		run.Wrote()
+	} else if undocumented.InStep() {
+		t.Writes.wroteWithoutRun()
 	}
 }
 
