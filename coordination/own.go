@@ -52,7 +52,7 @@ type ownWorker struct {
 }
 
 func newOwnWorker(r *Runtime) *ownWorker {
-	w := &ownWorker{r: r, waits: plain.NewWaitTracer(r.config.Timing, r.log, r.noteWaits)}
+	w := &ownWorker{r: r, waits: plain.NewWaitTracer(r.config.Timing, r.log, r.fence, r.noteWaits)}
 	r.mode, r.progress = w, w.waits.Progress()
 	r.identity.BusinessTracer = runfence.Tracer{RunOf: r.runs.fenceOf, Writes: r.fence}
 	return w

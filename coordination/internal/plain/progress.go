@@ -158,7 +158,11 @@ func (p *Progress) noteReliance(ctx context.Context, q pgx.TraceQueryEndData) {
 	if step, is := ctx.Value(stepKey{}).(stepStatement); is {
 		p.fenceOf(ctx).Recorded(step.Number, step.sent)
 	} else if !q.CommandTag.Select() && undocumented.InStep() {
-		p.fenceOf(ctx).Wrote()
+		if run := p.fenceOf(ctx); run != nil {
+			run.Wrote()
+		} else {
+			p.runs.config.Fence.WroteWithoutRun()
+		}
 	}
 }
 

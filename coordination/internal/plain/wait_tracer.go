@@ -23,9 +23,9 @@ type WaitTracer struct {
 }
 
 // NewWaitTracer returns a tracer for the SDK's pool that reports through note.
-func NewWaitTracer(t timing.Timing, log *event.Log, note NoteWaits) *WaitTracer {
+func NewWaitTracer(t timing.Timing, log *event.Log, fence *runfence.Fence, note NoteWaits) *WaitTracer {
 	waits := NewWaits(t, log, note)
-	progress := NewProgress(NewRuns(Config{Timing: t, Log: log}), waits)
+	progress := NewProgress(NewRuns(Config{Timing: t, Log: log, Fence: fence}), waits)
 	progress.fenceOf = func(ctx context.Context) *runfence.Run {
 		run, _ := runfence.From(ctx)
 		return run

@@ -118,8 +118,8 @@ func (a *Account) add(id string, r reliance) {
 	}
 }
 
-// wroteWithoutRun notes that a step may just have written with a context that belongs to no run. It could be the step of any run.
-func (f *Fence) wroteWithoutRun() {
+// WroteWithoutRun notes that a step may just have written with a context that belongs to no run. It could be the step of any run.
+func (f *Fence) WroteWithoutRun() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.strayWrite = time.Now()

@@ -71,7 +71,7 @@ func (t Tracer) noteEffect(conn *pgx.Conn, e effect) {
 	if run := holderOf(conn); run != nil {
 		run.Wrote()
 	} else if undocumented.InStep() {
-		t.Writes.wroteWithoutRun()
+		t.Writes.WroteWithoutRun()
 	}
 }
 
