@@ -39,7 +39,7 @@ type Gate struct {
 	holder   atomic.Pointer[Holder]
 	released atomic.Bool
 
-	// mu guards server, and the sessions that may write to it.
+	// mu guards server, and the sessions whose servers are known.
 	mu       sync.Mutex
 	server   Server
 	sessions []weak.Pointer[session]
@@ -100,7 +100,7 @@ type session struct {
 	pooled, exempt bool
 	// admitted is set once the session may write. held is set while it is kept read-only instead.
 	admitted, held bool
-	// server and socket are set when it is admitted.
+	// server and socket are set once its server has been identified.
 	server Server
 	socket net.Conn
 }
@@ -159,7 +159,7 @@ func (s *session) admit(ctx context.Context, conn *pgconn.PgConn) error {
 	if err == nil && server != s.gate.Server() {
 		s.gate.holder.Load().Visit(ctx, server)
 	}
-	if err == nil && !s.gate.enter(s, server, conn.Conn()) {
+	if server != (Server{}) && !s.gate.enter(s, server, conn.Conn()) && err == nil {
 		err = errUnchecked
 	}
 	if err == nil {

@@ -16,16 +16,17 @@ type Server struct {
 	Started, Reset string
 }
 
-// Identify returns the server of a session. For a standby, it returns the error that a write would get.
+// Identify returns the server of a session. For a standby, it also returns the error that a write would get.
 func Identify(ctx context.Context, conn *pgconn.PgConn) (Server, error) {
 	result := conn.ExecParams(ctx, queries.Get("identify"), nil, nil, nil, nil).Read()
-	switch {
-	case result.Err != nil:
+	if result.Err != nil {
 		return Server{}, result.Err
-	case string(result.Rows[0][0]) == "t":
-		return Server{}, &pgconn.PgError{Severity: "ERROR", Code: "25006", Message: "the server is a standby"}
 	}
-	return Server{Started: string(result.Rows[0][1]), Reset: string(result.Rows[0][2])}, nil
+	server := Server{Started: string(result.Rows[0][1]), Reset: string(result.Rows[0][2])}
+	if string(result.Rows[0][0]) == "t" {
+		return server, &pgconn.PgError{Severity: "ERROR", Code: "25006", Message: "the server is a standby"}
+	}
+	return server, nil
 }
 
 // Server returns the server to which the executor's sessions may write. It is zero between Leave and Arrive.
@@ -41,6 +42,11 @@ func (g *Gate) Leave(next Server) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.server = Server{}
+	g.closeOthers(next)
+}
+
+// closeOthers closes the connections to other servers. The caller holds mu.
+func (g *Gate) closeOthers(next Server) {
 	g.sessions = slices.DeleteFunc(g.sessions, func(one weak.Pointer[session]) bool {
 		s := one.Value()
 		if s == nil || s.server.Started == next.Started {
@@ -55,23 +61,21 @@ func (g *Gate) Leave(next Server) {
 	})
 }
 
-// Arrive lets sessions write to a server.
+// Arrive lets sessions write to a server. It closes those that wait on another one, where each write would fail.
 func (g *Gate) Arrive(server Server) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.server = server
+	g.closeOthers(server)
 }
 
-// enter reports whether a session on this server may write, and if so remembers it for Leave.
+// enter remembers a session for Leave and Arrive, and reports whether its server is the one that may be written to.
 func (g *Gate) enter(s *session, server Server, socket net.Conn) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if server != g.server {
-		return false
-	}
 	if s.socket == nil {
 		g.sessions = append(slices.DeleteFunc(g.sessions, func(one weak.Pointer[session]) bool { return one.Value() == nil }), weak.Make(s))
 	}
 	s.server, s.socket = server, socket
-	return true
+	return server == g.server
 }
