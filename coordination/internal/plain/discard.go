@@ -102,8 +102,12 @@ func (r *Runs) seeOff(own *run) {
 	case wait(sdk, r.nextPause(own.workflowID)) && !sdk.Has(own.workflowID):
 		putBack("")
 	}
-	// An outage can delay the SDK's attempt to record the outcome, but not for longer than a lease.
-	if awaitEither(sdk, d.left, t.UnrunClaim+t.Lease); sdk.Err() == nil {
+	// The SDK tries to record the outcome for as long as an outage lasts, and once more after its pause.
+	for waits, limit := true, t.UnrunClaim+t.Lease; waits; {
+		awaitEither(sdk, d.left, limit)
+		waits = !isClosed(d.left) && sdk.Err() == nil && r.config.Unserved(limit+timing.LongestSDKRetry)
+	}
+	if sdk.Err() == nil {
 		r.forgetDeparture(own)
 	}
 }

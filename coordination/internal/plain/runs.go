@@ -28,6 +28,8 @@ type Config struct {
 	Traces *tracing.Runs
 	// CheckLease asks the database whether this executor may continue.
 	CheckLease func(ctx context.Context) (left time.Duration, err error)
+	// Unserved reports whether the database or a pool has failed to serve this process within the given time.
+	Unserved func(within time.Duration) bool
 	// Trip tells the watchdog to end this process. Verdict is closed once the watchdog has decided
 	// to.
 	Trip    func(reason event.Reason, attrs ...slog.Attr)
