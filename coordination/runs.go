@@ -26,7 +26,10 @@ func (m managedRuns) Active() map[string]time.Time       { return m.r.host.Activ
 func (m managedRuns) Between() []workflow.Run            { return m.r.host.Between() }
 func (m managedRuns) Knows(name, configName string) bool { return m.r.host.Knows(name, configName) }
 
-func (m managedRuns) RanSince(id string, since time.Time) bool { return m.r.host.RanSince(id, since) }
+// RanSince implements recovery.Host. It leaves out a run that has met an outage, which explains why its outcome is missing.
+func (m managedRuns) RanSince(id string, since time.Time) bool {
+	return m.r.host.RanSince(id, since) && !m.r.watchdog.ExcusedWithin(time.Since(since))
+}
 
 func (managedRuns) inRun(ctx context.Context) bool {
 	_, managed := runfence.From(ctx)

@@ -52,8 +52,8 @@ type Timing struct {
 	// group returns to its queues. Production: 30 s.
 	Probation time.Duration
 	// UnrunClaim is how long a claimed workflow must not have been running before it counts as a
-	// stray and returns to its queue. It exceeds the SDK's longest backoff after an outage that a
-	// worker survives (25.6 s), so a workflow that merely starts late is left alone. Production:
+	// stray and returns to its queue. It exceeds the SDK's longest backoff after an outage of up to
+	// 50 s (25.6 s), so a workflow that merely starts late is left alone. Production:
 	// 30 s.
 	UnrunClaim time.Duration
 	// HungWorkflow is how long a workflow may stay between two steps before it is logged as hung.
