@@ -54,7 +54,7 @@ type step struct {
 	// fenced is set if the step consists of one fenced transaction, and so needs no separate check
 	// of the lease.
 	fenced bool
-	// away is set while the step is kept from running by an outage of the database.
+	// away is set once an outage of the database has used up some of the budget.
 	away bool
 	// paused is how far the step's pauses have advanced the test kit's clock.
 	paused time.Duration
@@ -191,7 +191,6 @@ func execute[R any](ctx context.Context, s *step, fn func(context.Context) (R, e
 			return none, errTaken
 		}
 		s.calls.begin()
-		s.away = false
 		tried := time.Now()
 		out, err := call(ctx, limited, s, fn)
 		reason, longest := event.Infrastructure, timing.StepRetryCap
@@ -203,7 +202,7 @@ func execute[R any](ctx context.Context, s *step, fn func(context.Context) (R, e
 		case pgerr.Of(err) == pgerr.Fenced:
 			return none, s.host.endProcess(ctx, event.FenceRefused, err, s.attrs(err)...)
 		case s.host.isTemporary(ctx, err):
-			s.away = pgerr.Of(err) == pgerr.Outage
+			s.away = s.away || pgerr.Of(err) == pgerr.Outage
 		case !s.calls.retryable(err):
 			return out, err
 		default:
@@ -268,6 +267,10 @@ func (s *step) awaitLease(ctx, limited context.Context) error {
 func (s *step) timeoutError(ctx context.Context, last error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
+	}
+	if s.host.config.Patient && !s.away { // the function itself may have been waiting for the database
+		_, err := s.host.config.CheckLease(ctx)
+		s.away = pgerr.Of(err) == pgerr.Outage
 	}
 	if s.away && s.host.discard(ctx, s.attrs(last)...) {
 		return errReplaced
