@@ -187,6 +187,9 @@ func (j Journal) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, q pgx.TraceQ
 	j.Progress.statementEnds(ctx, q)
 	j.Progress.noteReliance(ctx, q)
 	j.Backlog.statementEnds(conn, q)
+	if q.Err != nil && !undocumented.CalledBySDK() { // workflow.RunTransaction may use this pool
+		j.Runs.FenceOf(ctx).NoteCut(conn, q.Err)
+	}
 	runfence.Done(conn)
 	if next, found := ctx.Value(sequelKey{}).(sequel); found && q.Err == nil {
 		next(q.CommandTag.RowsAffected())

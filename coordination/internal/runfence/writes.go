@@ -53,12 +53,18 @@ func (t Tracer) ends(conn *pgx.Conn, err error) {
 	if conn.PgConn().TxStatus() == 'I' {
 		delete(data, unsavedKey)
 	}
+	holderOf(conn).NoteCut(conn, err)
+}
+
+// NoteCut notes whether a statement of the run has failed because its connection broke without a word from the server. r may be nil.
+func (r *Run) NoteCut(conn *pgx.Conn, err error) {
+	data := conn.PgConn().CustomData()
 	if err == nil || !conn.IsClosed() || data[warnedKey] != nil {
 		return
 	}
 	data[warnedKey] = true // later statements only find the connection closed
 	if _, told := errors.AsType[*pgconn.PgError](err); !told && pgerr.Disconnected(err) && !pgconn.Timeout(err) && !errors.Is(err, net.ErrClosed) {
-		holderOf(conn).cut()
+		r.cut()
 	}
 }
 
