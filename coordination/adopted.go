@@ -364,10 +364,7 @@ func (a *adoptedApp) begin() {
 	}
 	close(a.launched)
 	a.warnOfUnsetVersion(r.sdk)
-	services := []loop.Service{a.served, duringDrain{a.waits}}
-	if a.shared != nil {
-		services = append(services, loop.New(loop.Every(r.config.Timing.QueuePoll), a.excuseFullPool))
-	}
+	services := []loop.Service{a.served, duringDrain{a.waits}, loop.New(loop.Every(r.config.Timing.QueuePoll), a.excuseFullPool)}
 	watch := monitor.Config{Served: a.served.Served, InPlainStep: plainRuns{managedRuns{r}, a.runs}.inStep}
 	r.begin(r.sdk, append(a.served.Served(), r.journal.ProbeQueue()), watch, services...)
 }
@@ -422,9 +419,16 @@ func (a *adoptedApp) warnOfUnsetVersion(ctx context.Context) {
 }
 
 // excuseFullPool keeps the watchdog from ending the process because the probe and the polls get no connection from
-// a pool that the application shares. Its statements may take any time, and may use every connection.
+// a pool that the application shares, as SystemDBPool or in workflow.RunTransaction. Its statements may take any time,
+// and may use every connection.
 func (a *adoptedApp) excuseFullPool(context.Context) {
-	if stat := a.config.SystemDBPool.Stat(); stat.AcquiredConns() >= stat.MaxConns() {
+	pool := a.r.sdkPool
+	if a.shared != nil {
+		pool = a.config.SystemDBPool
+	} else if !a.r.host.InTransaction() {
+		return
+	}
+	if stat := pool.Stat(); stat.AcquiredConns() >= stat.MaxConns() {
 		a.r.watchdog.Progress(partProbe, time.Now())
 		a.r.watchdog.Excuse()
 	}

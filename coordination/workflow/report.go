@@ -25,6 +25,16 @@ func (s *step) watch() (done func()) {
 	return func() { s.host.steps.Delete(s) }
 }
 
+// InTransaction reports whether a step of [RunTransaction] is running.
+func (h *Host) InTransaction() bool {
+	for key := range h.steps.Range {
+		if s, _ := key.(*step); s.fenced { // watch stores nothing else
+			return true
+		}
+	}
+	return false
+}
+
 // Steps describes the steps that have been running for at least this long, in no particular order.
 func (h *Host) Steps(atLeast time.Duration) (list []journal.StepReport) {
 	for key, value := range h.steps.Range {
