@@ -47,12 +47,15 @@ begin
 end
 $$;
 
--- is_idle returns whether an executor is connected, and holds nothing that a takeover would free.
+-- is_idle returns whether an executor is connected, and holds nothing that a takeover would free. That includes a claim
+-- that it has not committed yet, because nothing limits an idle transaction on a pool that the application shares.
 create or replace function workflow_coordination.is_idle(p_executor uuid) returns boolean
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 begin
     return not exists (select from workflow_coordination.own_claims(p_executor))
        and not exists (select from workflow_coordination.handover h where h.executor_id = p_executor)
+       and not exists (select from pg_stat_get_activity(null) s join pg_locks l on l.pid = s.pid
+                        where s.application_name = 'kesita:' || p_executor and s.backend_xid is not null and l.relation = 'dbos.workflow_status'::regclass)
        and workflow_coordination.is_connected(p_executor);
 end
 $$;
