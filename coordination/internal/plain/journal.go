@@ -96,6 +96,8 @@ func (j Journal) TraceQueryStart(ctx context.Context, conn *pgx.Conn, q pgx.Trac
 	case statement == undocumented.Claim:
 		claimed := undocumented.Claimed(q.Args)
 		return then(ctx, func(int64) { j.Runs.claimed(claimed) })
+	case len(q.Args) == 0 && j.Runs.sentByManaged(ctx):
+		return runfence.Admit(ctx, conn, j.Runs.FenceOf(ctx))
 	case statement == undocumented.Outcome, len(q.Args) == 0:
 		// The outcome of a child is recorded with its parent's context, and so are BEGIN and COMMIT.
 		return runfence.Admit(ctx, conn, nil)

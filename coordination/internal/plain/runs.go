@@ -172,6 +172,12 @@ func (r *Runs) managed(ctx context.Context) (_ *runfence.Run, found bool) {
 	return managed, found
 }
 
+// sentByManaged reports whether a statement comes from a run of package workflow, and not from the SDK on its behalf.
+func (r *Runs) sentByManaged(ctx context.Context) bool {
+	run, _ := r.managed(ctx)
+	return run != nil && !undocumented.CalledBySDK()
+}
+
 // of returns the record of the plain run that a call with ctx belongs to, or nil. On the goroutine of
 // a discarded run, that is the discarded run even if ctx is not derived from the run's context.
 func (r *Runs) of(ctx context.Context) *run {
