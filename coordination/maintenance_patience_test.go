@@ -27,6 +27,13 @@ func endOf(t *testing.T, o *harness.Observer, id string) string {
 	return o.Status(t, id)
 }
 
+// awaitLongOutage returns when the renewals have been failing for two leases.
+func (a *plainApp) awaitLongOutage(t *testing.T, pace timing.Timing) {
+	t.Helper()
+	failures := int(2 * pace.Lease / (pace.Renew / 4))
+	harness.Await(t, "the outage has lasted", func() bool { return a.log.count(event.Coordination, event.RenewalFailed) >= failures })
+}
+
 func TestPatience_ASessionThatWasOpenedOnAStandbyFailsNoStepOnceThePrimaryIsBack(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, true)
@@ -70,7 +77,7 @@ func TestPatience_ADiscardedRunRecordsNoOutcomeHoweverLongTheServerIsReadOnly(t 
 	require.NoError(t, b.server.Restart(t.Context()))
 	close(b.gate("begin"))
 	awaitRuns(t, "returned", 1, a)
-	time.Sleep(2 * pace.Lease) // the length of the outage
+	a.awaitLongOutage(t, pace)
 	setReadOnly("off")
 
 	o := harness.Watch(t, b.d)
@@ -92,7 +99,7 @@ func TestPatience_AnOutcomeThatAnOutageHasDelayedCostsNoAttempt(t *testing.T) {
 
 	b.network.Cut()
 	close(b.gate("end"))
-	time.Sleep(2 * pace.Lease) // the SDK's pause grows beyond the time after which a claim is a stray
+	a.awaitLongOutage(t, pace) // the SDK's pause grows beyond the time after which a claim is a stray
 	b.network.Heal()
 
 	o := harness.Watch(t, b.d)

@@ -108,7 +108,7 @@ func (f *Fence) Account(running []string, kept time.Time) (a Account) {
 // add lists a run that may continue. Its first entry may be an empty series.
 func (a *Account) add(id string, r reliance) {
 	var count int32
-	for step := range int32(64*len(r.steps) + 1) { //nolint:gosec // the journal's step numbers have 32 bits
+	for step := range int32(64*len(r.steps) + 1) {
 		if int(step/64) < len(r.steps) && r.steps[step/64]&(1<<(step%64)) != 0 {
 			count++
 		} else if count > 0 || step == 0 {
