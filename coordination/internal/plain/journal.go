@@ -96,6 +96,8 @@ func (j Journal) TraceQueryStart(ctx context.Context, conn *pgx.Conn, q pgx.Trac
 	case statement == undocumented.Claim:
 		claimed := undocumented.Claimed(q.Args)
 		return then(ctx, func(int64) { j.Runs.claimed(claimed) })
+	case len(q.Args) == 0 && j.Runs.sentByManaged(ctx):
+		return runfence.Admit(ctx, conn, j.Runs.FenceOf(ctx))
 	case statement == undocumented.Outcome, len(q.Args) == 0:
 		// The outcome of a child is recorded with its parent's context, and so are BEGIN and COMMIT.
 		return runfence.Admit(ctx, conn, nil)
@@ -187,6 +189,9 @@ func (j Journal) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, q pgx.TraceQ
 	j.Progress.statementEnds(ctx, q)
 	j.Progress.noteReliance(ctx, q)
 	j.Backlog.statementEnds(conn, q)
+	if q.Err != nil && !undocumented.CalledBySDK() { // workflow.RunTransaction may use this pool
+		j.Runs.FenceOf(ctx).NoteCut(conn, q.Err)
+	}
 	runfence.Done(conn)
 	if next, found := ctx.Value(sequelKey{}).(sequel); found && q.Err == nil {
 		next(q.CommandTag.RowsAffected())
