@@ -38,7 +38,7 @@ func (r *Runtime) PoolSize(usual int32) int32 {
 	if limit == 0 || limit >= ampleConnections {
 		return usual
 	}
-	return min(usual, max(smallestPool, int32(int64(usual)*int64(limit)/ampleConnections))) //nolint:gosec // less than usual
+	return min(usual, max(smallestPool, int32(int64(usual)*int64(limit)/ampleConnections)))
 }
 
 // journalConnections returns the size of the journal's pool.
@@ -50,7 +50,7 @@ func (r *Runtime) journalConnections() int32 {
 // workflows are registered later, and count as one.
 func (r *Runtime) smallestJournal() int32 {
 	needed := max(1, len(r.config.Queues)) + spareJournalConnections
-	return int32(min(needed, int(cmp.Or(r.config.JournalConnections, defaultJournalConnections)))) //nolint:gosec // at most an int32
+	return int32(min(needed, int(cmp.Or(r.config.JournalConnections, defaultJournalConnections))))
 }
 
 // checkConnections refuses a server that has no room for one worker with the smallest pools, and warns

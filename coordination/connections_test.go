@@ -95,7 +95,7 @@ func TestConnections_AServerThatOthersHaveFilledCostsNoAttempt(t *testing.T) {
 			}
 		})
 		close(b.gate("full"))
-		time.Sleep(pace.Lease + pace.Watchdog)
+		<-time.After(pace.Lease + pace.Watchdog)
 		require.False(t, a.isReady())
 		for _, conn := range others {
 			require.NoError(t, conn.Close(t.Context()))

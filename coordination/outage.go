@@ -2,12 +2,14 @@ package coordination
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/lease"
@@ -40,7 +42,7 @@ func (r *Runtime) checkRuns(ctx context.Context, tx pgx.Tx, change lease.Change)
 
 // excuseOutage tells the watchdog that the database could not serve this process, if that is what err says.
 func (r *Runtime) excuseOutage(err error) {
-	if pgerr.Of(err) == pgerr.Outage {
+	if _, connecting := errors.AsType[*pgconn.ConnectError](err); connecting || pgerr.Of(err) == pgerr.Outage {
 		r.watchdog.Excuse()
 	}
 }
