@@ -11,7 +11,7 @@ resource "azurerm_container_registry" "this" {
   admin_enabled          = false
   anonymous_pull_enabled = false
 
-  # No retention policy: it removes images without a tag, and a release names its images by digest only.
+  # No retention policy: it removes images without a tag, and earlier releases of kesita pushed theirs without one.
 
   lifecycle {
     # An earlier release set it for Premium. The provider would answer a change with a new, empty registry.

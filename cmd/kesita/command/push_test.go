@@ -13,6 +13,7 @@ import (
 	reference "github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/registry"
 	"github.com/google/go-containerregistry/pkg/v1/random"
+	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/stretchr/testify/require"
 
@@ -61,6 +62,11 @@ func TestABuildIsPushedToTheRegistryThatIsNamed(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(done.stdout), &pushed))
 	for name, one := range built.Images {
 		require.Equal(t, host+"/"+name+"@"+one.Digest, pushed.Images[name])
+		tag, err := reference.NewTag(host + "/" + name + ":release-" + strings.TrimPrefix(one.Digest, "sha256:"))
+		require.NoError(t, err)
+		tagged, err := remote.Head(tag)
+		require.NoError(t, err, "a registry's clean-up deletes images without a tag")
+		require.Equal(t, one.Digest, tagged.Digest.String())
 	}
 	require.Len(t, pushed.Images, 2)
 	done = call(t, nil, "", "release", "push", "--from", folder, "--registry", host, "product")

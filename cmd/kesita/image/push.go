@@ -24,6 +24,8 @@ import (
 // Push brings built images from their folder to a registry, each by its digest into the repository of its program, and
 // returns where they are. Before it sends anything it refuses an archive that is not what was built. The login is the
 // machine's: what az acr login or docker login wrote. What the registry has already is not sent again. registry is HOST or HOST/PATH.
+//
+// Each image also gets the tag release-HEX, where HEX is its digest, because a registry's clean-up deletes images without a tag.
 func Push(ctx context.Context, folder string, built map[string]Built, registry string) (map[string]string, error) {
 	host, below, err := parseRegistry(registry)
 	if err != nil {
@@ -38,7 +40,8 @@ func Push(ctx context.Context, folder string, built map[string]Built, registry s
 	pushed := map[string]string{}
 	for _, program := range slices.Sorted(maps.Keys(images)) {
 		to := host.Repo(below, program).Digest(built[program].Digest)
-		if err := remote.Write(to, images[program], login(ctx)...); err != nil {
+		// Not sha256-HEX: the OCI specification reserves that tag for the list of an image's referrers.
+		if err := remote.Write(to.Tag("release-"+hash(to)), images[program], login(ctx)...); err != nil {
 			return nil, fmt.Errorf("push %s: %w", to, err)
 		}
 		pushed[program] = to.String()
