@@ -103,9 +103,8 @@ func (s *shop) thePageDeploysIt(t *testing.T) {
 	require.NoError(t, err)
 	statements := regexp.MustCompile("(?s)```sql\n(.*?)```").FindSubmatch(page)
 	require.NotNil(t, statements)
-	for statement := range strings.Lines(string(statements[1])) {
-		s.administer(t, strings.ReplaceAll(statement, "SHOP_PASSWORD", shopPassword))
-	}
+	shell(t, s.home, `printf %s "$STATEMENTS" | psql --no-psqlrc --set=ON_ERROR_STOP=1 "$ADMINISTRATOR"`,
+		"ADMINISTRATOR="+s.administrator(), "STATEMENTS="+strings.ReplaceAll(string(statements[1]), "SHOP_PASSWORD", shopPassword))
 	s.release(t)
 	digests, err := built.Read(s.Folder)
 	require.NoError(t, err)

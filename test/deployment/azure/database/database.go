@@ -69,7 +69,7 @@ func (s *Servers) Start(ctx context.Context, document arm.Document) error {
 			return fmt.Errorf("start server %s: %w", document.Text("name"), err)
 		}
 		server = &Server{Server: started, Host: document.Text("properties", "fullyQualifiedDomainName")}
-		if err := server.furnish(ctx, s.signer); err != nil {
+		if err := errors.Join(server.furnish(ctx, s.signer), server.closePublic(ctx)); err != nil {
 			return errors.Join(err, started.Close(context.WithoutCancel(ctx)))
 		}
 	}
@@ -131,6 +131,22 @@ func (s *Server) furnish(ctx context.Context, signer *authority.Authority) error
 	return nil
 }
 
+// closePublic gives the schema public of every new database to azure_pg_admin, as on Azure. A database's owner then cannot create
+// tables in it. A restored server already has the role.
+func (s *Server) closePublic(ctx context.Context) error {
+	connection, err := pgx.Connect(ctx, s.AdminURL("template1"))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = connection.Close(ctx) }()
+	_, err = connection.Exec(ctx, `do $$ begin create role azure_pg_admin; exception when duplicate_object then null; end $$;
+		alter schema public owner to azure_pg_admin`)
+	if err != nil {
+		return fmt.Errorf("give the schema public to azure_pg_admin: %w", err)
+	}
+	return nil
+}
+
 // own writes a file for the account that owns the folder.
 func own(path, folder string, content []byte) error {
 	if err := os.WriteFile(path, content, 0o600); err != nil {
@@ -148,7 +164,7 @@ func own(path, folder string, content []byte) error {
 }
 
 // administrator makes the login that the document names, with Azure's rights: it may
-// make roles and databases and is no superuser.
+// make roles and databases, is a member of azure_pg_admin, and is no superuser.
 func (s *Server) administrator(ctx context.Context, document arm.Document) error {
 	login, password := document.Text("properties", "administratorLogin"), document.Text("properties", "administratorLoginPassword")
 	if login == "" {
@@ -171,7 +187,8 @@ func (s *Server) administrator(ctx context.Context, document arm.Document) error
 	if err != nil {
 		return err
 	}
-	_, err = connection.Exec(ctx, verb+" role "+pgx.Identifier{login}.Sanitize()+" login createrole createdb password '"+secret+"'")
+	role := pgx.Identifier{login}.Sanitize()
+	_, err = connection.Exec(ctx, verb+" role "+role+" login createrole createdb password '"+secret+"'; grant azure_pg_admin to "+role)
 	if err != nil {
 		return fmt.Errorf("%s the administrator: %w", verb, err)
 	}
