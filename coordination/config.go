@@ -44,8 +44,9 @@ type Config struct {
 	// for operators, and do not affect which work the worker gets. Both are optional.
 	BuildVersion, BuildRevision string
 	// DatabaseURL is the connection string of the service's database, with a worker login. [Open]
-	// needs a direct connection, and sslmode=verify-full unless the host is a loopback address or a
-	// Unix socket. [NewContext] also accepts a pooler in session mode.
+	// needs a direct connection. Unless the host is a loopback address or a Unix socket, it also needs
+	// sslmode=verify-full, or verify-ca with a private authority. [NewContext] also accepts a pooler
+	// in session mode.
 	DatabaseURL string
 	// Password is called for each new connection. Use it for a password that changes while the
 	// worker runs, such as an access token. An error that matches pgerr.ErrSignIn is permanent;

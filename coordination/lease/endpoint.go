@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -34,26 +35,23 @@ func sameEndpoint(control, other *pgx.ConnConfig) error {
 }
 
 // CheckTransport returns ErrPlaintext when a host that is neither loopback nor a unix socket would
-// be reached without verifying its certificate and its name.
+// be reached without verifying its certificate. The certificate's name must be verified too, unless
+// the configuration has authorities of its own, as with sslmode=verify-ca and sslrootcert.
 func CheckTransport(config *pgx.ConnConfig) error {
-	check := func(host string, verified bool) error {
-		if isLocal(host) || verified {
-			return nil
-		}
-		return fmt.Errorf("%w: host %s", ErrPlaintext, host)
-	}
-	if err := check(config.Host, verifies(config.TLSConfig != nil, config.TLSConfig != nil && config.TLSConfig.InsecureSkipVerify)); err != nil {
-		return err
-	}
-	for _, f := range config.Fallbacks {
-		if err := check(f.Host, verifies(f.TLSConfig != nil, f.TLSConfig != nil && f.TLSConfig.InsecureSkipVerify)); err != nil {
-			return err
+	first := &pgconn.FallbackConfig{Host: config.Host, TLSConfig: config.TLSConfig}
+	for _, f := range append([]*pgconn.FallbackConfig{first}, config.Fallbacks...) {
+		if !isLocal(f.Host) && !verifies(f.TLSConfig) {
+			return fmt.Errorf("%w: host %s", ErrPlaintext, f.Host)
 		}
 	}
 	return nil
 }
 
-func verifies(encrypted, skips bool) bool { return encrypted && !skips }
+// verifies reports whether c authenticates the server. For verify-ca, pgx replaces Go's check with
+// one that ignores the name. With the system's authorities, anybody's certificate would pass that.
+func verifies(c *tls.Config) bool {
+	return c != nil && (!c.InsecureSkipVerify || c.VerifyPeerCertificate != nil && c.RootCAs != nil)
+}
 
 func isLocal(host string) bool {
 	if strings.HasPrefix(host, "/") || strings.HasPrefix(host, "@") || host == "localhost" {

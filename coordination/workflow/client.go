@@ -51,7 +51,7 @@ const CurrentVersion = journal.Current
 //
 // version is [CurrentVersion], or the name of one version. OpenClient does not check that any worker
 // has that name. Work that is submitted with the wrong version waits until such a worker starts. The
-// error matches lease.ErrPlaintext if url names a remote host without sslmode=verify-full.
+// error matches lease.ErrPlaintext if url names a remote host whose certificate would not be verified.
 func OpenClient(ctx context.Context, url, application, version string) (*Client, error) {
 	if err := cmp.Or(journal.CheckText("application", application), journal.CheckText("version", version)); err != nil {
 		return nil, during("open submit client", err)

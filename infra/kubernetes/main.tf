@@ -1,6 +1,7 @@
 locals {
   namespace = coalesce(one(data.kubernetes_namespace_v1.this[*].metadata[0].name), var.foundation.namespace.name)
   database  = var.foundation.database
+  sslmode   = alltrue(local.database.certificate_authority[*].verify_host) ? "verify-full" : "verify-ca"
 
   # The data source is not used here, so that the name is known in every plan.
   installation = coalesce(var.foundation.installation, "${var.foundation.namespace.name}/${var.foundation.name}")
@@ -118,7 +119,7 @@ module "service" {
 
     environment_variables = merge(each.value.migration.environment_variables, {
       for administrator in local.administrators[each.value.service] :
-      "ADMIN_DATABASE_URL" => "postgres://${urlencode(administrator)}@${each.value.host}:${local.database.port}/${local.database.administrator_database}?sslmode=verify-full"
+      "ADMIN_DATABASE_URL" => "postgres://${urlencode(administrator)}@${each.value.host}:${local.database.port}/${local.database.administrator_database}?sslmode=${local.sslmode}"
     })
 
     secrets = merge({ PGPASSWORD = local.passwords[each.value.service].owner }, length(local.administrators[each.value.service]) == 0 ? {} : merge(

@@ -12,7 +12,7 @@ variable "foundation" {
       administrator          = optional(string)
       administrator_password = optional(object({ name = string, key = string }))
       administrator_database = optional(string, "postgres")
-      certificate_authority  = optional(object({ config_map = optional(string), secret = optional(string), key = optional(string, "ca.crt") }))
+      certificate_authority  = optional(object({ config_map = optional(string), secret = optional(string), key = optional(string, "ca.crt"), verify_host = optional(bool, true) }))
     })
     installation          = optional(string)
     previous_installation = optional(string)

@@ -7,6 +7,7 @@ locals {
   # The authority is a list of zero or one, for dynamic blocks.
   authority        = var.certificate_authority[*]
   authority_folder = "/etc/kesita/database"
+  sslmode          = alltrue(local.authority[*].verify_host) ? "verify-full" : "verify-ca"
 
   hosts = { for service in keys(var.services) : service => concat([var.database_host], lookup(var.further_database_hosts, service, [])) }
 
@@ -28,7 +29,7 @@ locals {
   secrets = merge({ for name, login in local.logins : "${name}_PASSWORD" => login.password }, { CONSOLE_TOKEN = var.token_secret })
 
   variables = merge(
-    { for name, login in local.logins : "${name}_URL" => join(" ", formatlist("postgres://%s@%s?sslmode=verify-full", login.user, login.places)) },
+    { for name, login in local.logins : "${name}_URL" => join(" ", formatlist("postgres://%s@%s?sslmode=${local.sslmode}", login.user, login.places)) },
     { for name in var.installation[*] : "KESITA_INSTALLATION" => name },
     { for authority in local.authority : "PGSSLROOTCERT" => "${local.authority_folder}/ca.crt" },
     { CONSOLE_NAME = trimsuffix(var.name, "-console"), KESITA_SERVICES = join(",", keys(var.services)) },

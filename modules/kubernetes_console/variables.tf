@@ -52,8 +52,8 @@ variable "token_secret" {
 }
 
 variable "certificate_authority" {
-  description = "The ConfigMap or Secret with the certificate, in PEM, of a private authority that signed the database server's certificate."
-  type        = object({ config_map = optional(string), secret = optional(string), key = optional(string, "ca.crt") })
+  description = "The ConfigMap or Secret with the certificate, in PEM, of a private authority that signed the database server's certificate. `verify_host = false` selects `sslmode=verify-ca`, for a certificate without a host name; the authority must then sign for this server alone."
+  type        = object({ config_map = optional(string), secret = optional(string), key = optional(string, "ca.crt"), verify_host = optional(bool, true) })
   default     = null
 
   validation {

@@ -5,7 +5,8 @@ locals {
   selector = { "app.kubernetes.io/instance" = var.name, "app.kubernetes.io/component" = "worker" }
   labels   = merge(var.labels, local.selector, { "app.kubernetes.io/name" = var.service, "app.kubernetes.io/part-of" = "kesita" })
 
-  database     = "${var.database.host}:${var.database.port}/${var.database.name}?sslmode=verify-full"
+  sslmode      = alltrue(local.authority[*].verify_host) ? "verify-full" : "verify-ca"
+  database     = "${var.database.host}:${var.database.port}/${var.database.name}?sslmode=${local.sslmode}"
   installation = coalesce(var.installation, "${var.namespace}/${var.name}")
 
   # The authority is a list of zero or one, for dynamic blocks.

@@ -1,11 +1,11 @@
 variable "database" {
-  description = "The service's database and its worker login. The connection always uses `sslmode=verify-full`. If a private authority signed the server's certificate, `certificate_authority` names the ConfigMap or Secret that holds the authority's certificate in PEM."
+  description = "The service's database and its worker login. The connection uses `sslmode=verify-full`. If a private authority signed the server's certificate, `certificate_authority` names the ConfigMap or Secret that holds the authority's certificate in PEM. Its `verify_host = false` selects `sslmode=verify-ca`, for a certificate without a host name; the authority must then sign for this server alone."
   type = object({
     host                  = string
     port                  = optional(number, 5432)
     name                  = string
     worker                = string
-    certificate_authority = optional(object({ config_map = optional(string), secret = optional(string), key = optional(string, "ca.crt") }))
+    certificate_authority = optional(object({ config_map = optional(string), secret = optional(string), key = optional(string, "ca.crt"), verify_host = optional(bool, true) }))
   })
   nullable = false
 

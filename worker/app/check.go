@@ -99,8 +99,8 @@ func checkHTTP(text string) string {
 }
 
 // CheckDatabase returns nil if a worker would accept the connection string. It does not connect.
-// The string must name a database, and must use sslmode=verify-full unless the host is a loopback
-// address or a Unix socket.
+// The string must name a database. Unless the host is a loopback address or a Unix socket, it must
+// use sslmode=verify-full, or verify-ca with a private authority.
 //
 // The error matches coordination.ErrConfiguration, and never quotes the string. If the only problem
 // is that the server's certificate would not be verified, it also matches lease.ErrPlaintext.

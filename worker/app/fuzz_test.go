@@ -1,6 +1,7 @@
 package app_test
 
 import (
+	"crypto/tls"
 	"bytes"
 	"encoding/json"
 	"errors"
@@ -88,9 +89,12 @@ func requireDatabase(t *testing.T, secret app.Secret) {
 		return strings.HasPrefix(host, "/") || strings.HasPrefix(host, "@") || strings.EqualFold(host, "localhost") ||
 			host == "::1" || strings.HasPrefix(host, "127.") || strings.HasPrefix(host, "::ffff:127.")
 	}
-	require.True(t, local(config.Host) || config.TLSConfig != nil && config.TLSConfig.ServerName == config.Host && !config.TLSConfig.InsecureSkipVerify, config.Host)
+	verified := func(host string, c *tls.Config) bool {
+		return c != nil && (c.ServerName == host && !c.InsecureSkipVerify || c.RootCAs != nil && c.VerifyPeerCertificate != nil)
+	}
+	require.True(t, local(config.Host) || verified(config.Host, config.TLSConfig), config.Host)
 	for _, other := range config.Fallbacks {
-		require.True(t, local(other.Host) || other.TLSConfig != nil && other.TLSConfig.ServerName == other.Host && !other.TLSConfig.InsecureSkipVerify, other.Host)
+		require.True(t, local(other.Host) || verified(other.Host, other.TLSConfig), other.Host)
 	}
 }
 

@@ -46,7 +46,8 @@ func tlsHint(err error) string {
 		return "the server's certificate is not signed by an authority that this program trusts: put the authority's certificate in a " +
 			"PEM file, and name the file in PGSSLROOTCERT (sslrootcert in the database URL takes precedence)"
 	case has[x509.HostnameError](connect):
-		return "the server's certificate is for another name: use a host name in the database URL that the certificate lists"
+		return "the server's certificate is for another name: use a host name in the database URL that the certificate lists; if it " +
+			"lists none, as on Cloud SQL, set sslmode=verify-ca and name the server's own authority in PGSSLROOTCERT"
 	case isInvalid && invalid.Reason == x509.Expired:
 		return "a certificate has expired or is not valid yet: check this machine's clock, the server's certificate, and the file of PGSSLROOTCERT"
 	case isInvalid, has[*tls.CertificateVerificationError](connect):

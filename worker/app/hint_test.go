@@ -90,7 +90,8 @@ func TestHint_ATLSFailureNamesItsOwnRemedy(t *testing.T) {
 	require.Contains(t, hint("postgres", "sslmode=verify-full&sslrootcert="+former), "has expired")
 
 	authority := serveTLS(t, server, "127.0.0.2", tomorrow)
-	require.Contains(t, hint("postgres", "sslmode=verify-full&sslrootcert="+authority), "is for another name")
+	require.Regexp(t, "is for another name.*sslmode=verify-ca", hint("postgres", "sslmode=verify-full&sslrootcert="+authority))
+	require.Contains(t, hint("secure", "sslmode=verify-ca&sslrootcert="+authority), "check login and password")
 
 	authority = serveTLS(t, server, "127.0.0.1", tomorrow)
 	for _, parameters := range []string{"sslmode=verify-full", "sslmode=verify-full&sslrootcert=" + former, "sslmode=verify-ca&sslrootcert=" + former} {
@@ -99,6 +100,23 @@ func TestHint_ATLSFailureNamesItsOwnRemedy(t *testing.T) {
 	require.Contains(t, hint("secure", "sslmode=disable"), "set sslmode=verify-full")
 	require.Contains(t, hint("certified", "sslmode=verify-full&sslrootcert="+authority), "PGSSLCERT")
 	require.Contains(t, hint("secure", "sslmode=verify-full&sslrootcert="+authority), "check login and password")
+}
+
+// The certificate of an ordinary Cloud SQL instance has no host name.
+func TestCheckDatabase_AcceptsVerifyCAOnlyWithAnAuthorityOfItsOwn(t *testing.T) {
+	certificate, _ := selfSigned(t, "192.0.2.1", time.Now().Add(time.Hour))
+	authority := filepath.Join(t.TempDir(), "authority.pem")
+	require.NoError(t, os.WriteFile(authority, certificate, 0o600))
+	const remote = "postgres://worker@db1.example,db2.example/shop?sslmode="
+	named := "&sslrootcert=" + url.QueryEscape(authority)
+
+	require.NoError(t, app.CheckDatabase(remote+"verify-ca"+named))
+	require.NoError(t, app.CheckDatabase(remote+"require"+named), "pgx treats this as verify-ca, as libpq does")
+	for _, mode := range []string{"verify-ca", "require", "prefer" + named, "allow" + named, "disable" + named} {
+		require.ErrorIs(t, app.CheckDatabase(remote+mode), lease.ErrPlaintext, mode)
+	}
+	t.Setenv("PGSSLROOTCERT", authority)
+	require.NoError(t, app.CheckDatabase(remote+"verify-ca"))
 }
 
 func TestHint_EachFaultOfTheFenceNamesItsOwnRemedy(t *testing.T) {

@@ -163,3 +163,15 @@ func TestKubernetes_TheRootsRunTheirServicesAndHoldNoSecret(t *testing.T) {
 		})
 	}
 }
+
+// A single pod that still verified the name could not reach an ordinary Cloud SQL instance.
+func TestKubernetes_WithoutVerifyHostEveryURLChecksOnlyTheAuthority(t *testing.T) {
+	t.Parallel()
+	plan := newBench(t).plan(t, "examples/invoices/kubernetes", releaseOf("invoices"), "-var=runbook_base_url=https://example.com",
+		`-var=foundation={ name = "shop", namespace = { name = "shop" }, registry = { login_server = "localhost" }, services = { invoices = {} },
+			database = { host = "db", connections = 366, administrator = "postgres", certificate_authority = { secret = "ca", verify_host = false } } }`)
+	for _, login := range []string{"postgres", "invoices_owner", "invoices_worker", "invoices_reader"} {
+		assert.Regexp(t, `postgres://`+login+`@db:5432/\w+\?sslmode=verify-ca"`, plan.text)
+	}
+	assert.NotRegexp(t, `postgres://[^"]*verify-full`, plan.text)
+}

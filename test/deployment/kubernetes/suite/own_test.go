@@ -60,6 +60,9 @@ func (s *site) reach(login *url.URL) string {
 	if s.authority != "" {
 		query.Set("sslrootcert", s.authority)
 	}
+	if verify := s.foundation.Database.Authority.VerifyHost; verify != nil && !*verify {
+		query.Set("sslmode", "verify-ca")
+	}
 	login.RawQuery = query.Encode()
 	if s.tunnel != "" {
 		login.Host = s.tunnel

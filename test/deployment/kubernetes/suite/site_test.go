@@ -56,6 +56,7 @@ type foundation struct {
 		Authority struct {
 			ConfigMap   string `json:"config_map"`
 			Secret, Key string
+			VerifyHost  *bool `json:"verify_host"`
 		} `json:"certificate_authority"`
 	}
 	Services map[string]struct {
