@@ -120,7 +120,7 @@ spec:
             100 * max by (namespace, instance, mountpoint) (
               1 - node_filesystem_avail_bytes{namespace=~".*", job="kesita-database", fstype!~"tmpfs|squashfs|iso9660"}
                 / node_filesystem_size_bytes{namespace=~".*", job="kesita-database"}
-            ) > 90
+            ) > 80
           for: 15m
           labels:
             runbook: database_storage

@@ -6,7 +6,7 @@ locals {
   servers = merge(var.database == null ? {} : { "" = var.database }, { for name, server in var.further_databases : "${name}_" => server })
 
   database_metrics = merge([for prefix, server in local.servers : { for metric, alert in {
-    storage_percent    = { key = "database_storage", full = 100, text = "The database's disk is nearly full; at 95 percent the server turns read-only. Enlarge it: az postgres flexible-server update --storage-size." }
+    storage_percent    = { key = "database_storage", full = 100, text = "The database's disk is nearly full; at 95 percent, or below 5 GiB of free space, the server turns read-only. Enlarge it: az postgres flexible-server update --storage-size." }
     cpu_percent        = { key = "database_cpu", full = 100, text = "The database's processors are busy, and leases may be renewed late. Lower QUEUE_CONCURRENCY, or raise sku_name." }
     active_connections = { key = "database_connections", full = server.connections, text = "The database has few connections left, and a new worker may get none. Find their holder in pg_stat_activity, or raise max_connections." }
   } : "${prefix}${metric}" => merge(alert, { metric = metric, scope = server.resource_id }) }]...)

@@ -24,7 +24,7 @@ run "logs_the_server_and_the_alerts_themselves_are_watched" {
   }
 
   assert {
-    condition     = { for rule in azurerm_monitor_metric_alert.database : rule.criteria[0].metric_name => rule.criteria[0].threshold } == { active_connections = 360, cpu_percent = 90, storage_percent = 90 }
+    condition     = { for rule in azurerm_monitor_metric_alert.database : rule.criteria[0].metric_name => rule.criteria[0].threshold } == { active_connections = 360, cpu_percent = 90, storage_percent = 80 }
     error_message = "connections, processors and disk"
   }
 

@@ -251,8 +251,8 @@ func infrastructureCases() []testCase {
 		return fmt.Sprintf(`prometheus_rule_evaluation_failures_total{namespace="monitoring", rule_group="/rules.yml;%s"}`, group)
 	}
 	return []testCase{
-		{rule: "database_storage", name: "91 percent", at: "15m", series: disk("ext4", 9), fires: []labels{{"instance": "db", "mountpoint": "/data"}}},
-		{rule: "database_storage", name: "89 percent", at: "15m", series: disk("ext4", 11)},
+		{rule: "database_storage", name: "81 percent", at: "15m", series: disk("ext4", 19), fires: []labels{{"instance": "db", "mountpoint": "/data"}}},
+		{rule: "database_storage", name: "79 percent", at: "15m", series: disk("ext4", 21)},
 		{rule: "database_storage", name: "a read-only image", at: "15m", series: disk("squashfs", 0)},
 		{rule: "database_cpu", name: "all processors are busy", at: "20m", series: cpu(3, 3), fires: []labels{{"instance": "db"}}},
 		{rule: "database_cpu", name: "one processor is busy", at: "20m", series: cpu(0, 60)},
