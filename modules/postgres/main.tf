@@ -1,9 +1,9 @@
 locals {
-  # Azure's own maximum is about 107 connections for each GiB of memory. The size names the cores, the series says how
-  # much memory each of them has; the smallest size has 50.
+  # Azure's own maximum is about 107 connections for each GiB of memory. The size names the cores, and the series says how
+  # much memory each of them has. B2s has half of that, and the smallest size has 50 connections.
   cores           = try(tonumber(regex("_[A-Z]+([0-9]+)", var.sku_name)[0]), 1)
-  core_memory     = { B = 2, GP = 4, MO = 8 }[split("_", var.sku_name)[0]]
-  sku_connections = local.cores == 1 ? 50 : min(5000, floor(107 * local.cores * local.core_memory))
+  core_memory     = var.sku_name == "B_Standard_B2s" ? 2 : { B = 4, GP = 4, MO = 8 }[split("_", var.sku_name)[0]]
+  sku_connections = local.cores == 1 ? 50 : min(5000, floor(107.42 * local.cores * local.core_memory))
 
   # What Azure keeps for itself, whatever max_connections is.
   reserved_connections = 15

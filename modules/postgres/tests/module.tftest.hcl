@@ -52,6 +52,51 @@ run "version_zone_and_backup_are_choices" {
   }
 }
 
+run "b2s_has_the_connections_that_azure_lists" {
+  command = plan
+
+  variables {
+    sku_name          = "B_Standard_B2s"
+    high_availability = "Disabled"
+    max_connections   = 429
+  }
+
+  assert {
+    condition     = local.sku_connections == 429
+    error_message = "as on Azure's page of limits"
+  }
+}
+
+run "b2ms_has_the_connections_that_azure_lists" {
+  command = plan
+
+  variables {
+    sku_name          = "B_Standard_B2ms"
+    high_availability = "Disabled"
+    max_connections   = 859
+  }
+
+  assert {
+    condition     = local.sku_connections == 859
+    error_message = "as on Azure's page of limits"
+  }
+}
+
+run "b8ms_has_the_connections_that_azure_lists" {
+  command = plan
+
+  variables {
+    sku_name          = "B_Standard_B8ms"
+    high_availability = "Disabled"
+    max_connections   = 3437
+  }
+
+  assert {
+    condition     = local.sku_connections == 3437
+    error_message = "as on Azure's page of limits"
+  }
+}
+
 run "refuses_what_azure_would_refuse" {
   command = plan
 
