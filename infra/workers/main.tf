@@ -127,7 +127,15 @@ module "operations" {
   resource_group_name = var.foundation.name
   tags                = var.foundation.tags
 
-  services                 = { for name, service in module.service : replace(name, "_", "-") => { app_name = service.name, min_replicas = service.replicas.min, earlier_app_names = values(service.earlier_versions) } }
+  services = {
+    for name, service in module.service : replace(name, "_", "-") => {
+      app_name          = service.name
+      min_replicas      = service.replicas.min
+      earlier_app_names = values(service.earlier_versions)
+      autoscaled        = local.apps[name].autoscaling != null
+    }
+  }
+
   workspace_resource_id    = var.foundation.environment.workspace_resource_id
   action_group_resource_id = var.foundation.action_group_resource_id
   database                 = local.database

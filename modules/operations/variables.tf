@@ -49,11 +49,12 @@ variable "runbook_base_url" {
 }
 
 variable "services" {
-  description = "The services that are watched: a name, such as `orders`, with the name of its container app and its least number of replicas. The apps in `earlier_app_names` run its earlier versions; all alerts watch them, except the two that count a service's replicas."
+  description = "The services that are watched: a name, such as `orders`, with the name of its container app and its least number of replicas. The apps in `earlier_app_names` run its earlier versions; all alerts watch them, except the two that count a service's replicas. If the app is `autoscaled`, an alert also watches its scale rule."
   type = map(object({
     app_name          = string
     min_replicas      = number
     earlier_app_names = optional(list(string), [])
+    autoscaled        = optional(bool, false)
   }))
   nullable = false
 

@@ -110,7 +110,7 @@ func (c *Cloud) open(options Options) error {
 		c.Databases = database.New(c.signer)
 		c.node = replica.NewNode(c.dir, c.authorities())
 		c.Apps = revision.New(revision.Options{Gates: c.gates, Node: c.node, Pace: options.Pace, Console: c.write})
-		wanted.HasTable = func(workspace, table string) bool { return len(c.Console.Tables(workspace)[table].Rows) > 0 }
+		wanted.HasTable = func(workspace, table string) bool { return len(c.Console.Tables(workspace)[table].Columns) > 0 }
 		wanted.Apps, wanted.Servers = c.Apps, c.Databases
 	}
 	c.Store = arm.NewStore(catalog.Kinds(wanted)...)

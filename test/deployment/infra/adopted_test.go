@@ -136,6 +136,7 @@ func (s *shop) theConsoleReadsItsDatabase(t *testing.T) {
 	require.Equal(t, s.Cloud.Find(s.App("console")).Text("properties", "configuration", "ingress", "fqdn"), address.Host)
 	answer := curl(t, console, "--header", "Authorization: Bearer "+s.Password("console-token"), fmt.Sprintf("127.0.0.1:%d%s", port, address.Path))
 	require.Regexp(t, `"`+rule.Text("valueLocation")+`": ?\d+`, answer)
+	require.NotNil(t, s.Cloud.Find(s.Path(catalog.Rule, "acme-scaler-failed")), "no alert watches the scale rule")
 }
 
 // The rule for a silent service would fire if it could not read the workers' lines, and the rule for replicas if it saw only one.

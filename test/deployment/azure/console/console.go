@@ -20,6 +20,9 @@ const (
 	Resource = "ContainerAppConsoleLogs"
 )
 
+// system is the table of Azure's own events. It appears together with Resource, and stays empty.
+const system = "ContainerAppSystemLogs"
+
 // Row is one row; times are time.Time.
 type Row = map[string]any
 
@@ -84,6 +87,9 @@ func (l *Log) Tables(workspace string) map[string]Table {
 	result := map[string]Table{}
 	for name, table := range l.tables[strings.ToLower(workspace)] {
 		result[name] = Table{Columns: slices.Clone(table.Columns), Rows: slices.Clone(table.Rows)}
+	}
+	if _, found := result[Resource]; found {
+		result[system] = Table{Columns: []string{"TimeGenerated", "ContainerAppName", "RevisionName", "EventSource", "Reason", "Log"}}
 	}
 	return result
 }
