@@ -15,6 +15,11 @@ resource "kubernetes_service_v1" "this" {
       target_port = "http"
     }
   }
+
+  # GKE adds these, and its load balancers need them.
+  lifecycle {
+    ignore_changes = [metadata[0].annotations["cloud.google.com/neg"], metadata[0].annotations["cloud.google.com/neg-status"]]
+  }
 }
 
 # The console's metrics need the token, which the prometheus.io annotations cannot carry.

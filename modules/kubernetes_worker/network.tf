@@ -18,6 +18,26 @@ resource "kubernetes_service_v1" "this" {
       target_port = "http"
     }
   }
+
+  # GKE adds these, and its load balancers need them.
+  lifecycle {
+    ignore_changes = [metadata[0].annotations["cloud.google.com/neg"], metadata[0].annotations["cloud.google.com/neg-status"]]
+  }
+}
+
+# The Service ignores changes of this annotation, including those that the caller makes.
+resource "kubernetes_annotations" "endpoint_groups" {
+  count = contains(keys(try(var.expose.annotations, {})), "cloud.google.com/neg") ? 1 : 0
+
+  api_version = "v1"
+  kind        = "Service"
+  annotations = { "cloud.google.com/neg" = var.expose.annotations["cloud.google.com/neg"] }
+  force       = true
+
+  metadata {
+    name      = kubernetes_service_v1.this[0].metadata[0].name
+    namespace = var.namespace
+  }
 }
 
 # Pods are scraped directly: a Service would hide the workers that are not ready, whose metrics matter most.

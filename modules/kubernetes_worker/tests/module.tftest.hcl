@@ -460,6 +460,19 @@ run "a_drain_can_evict_workers_that_are_not_ready" {
   }
 }
 
+run "the_callers_own_endpoint_groups_are_applied" {
+  command = plan
+
+  variables {
+    expose = { annotations = { "cloud.google.com/neg" = "exposed", other = "kept" } }
+  }
+
+  assert {
+    condition     = kubernetes_annotations.endpoint_groups[0].annotations == tomap({ "cloud.google.com/neg" = "exposed" })
+    error_message = "the Service would ignore a change of it"
+  }
+}
+
 run "refuses_a_url_as_the_host" {
   command = plan
 

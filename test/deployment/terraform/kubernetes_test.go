@@ -1,6 +1,7 @@
 package terraform_test
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path"
@@ -174,4 +175,27 @@ func TestKubernetes_WithoutVerifyHostEveryURLChecksOnlyTheAuthority(t *testing.T
 		assert.Regexp(t, `postgres://`+login+`@db:5432/\w+\?sslmode=verify-ca"`, plan.text)
 	}
 	assert.NotRegexp(t, `postgres://[^"]*verify-full`, plan.text)
+}
+
+// annotatedService is a state with a Service as the provider reads it on GKE. The verbs are its index_key and its name.
+const annotatedService = `{"version": 4, "serial": 1, "lineage": "gke", "resources": [{
+	"mode": "managed", "type": "kubernetes_service_v1", "name": "this", "provider": "provider[\"registry.terraform.io/hashicorp/kubernetes\"]",
+	"instances": [{%s "schema_version": 1, "attributes": {"id": "shop/%[2]s", "metadata": [{"name": %[2]q, "namespace": "shop",
+		"annotations": {"cloud.google.com/neg": "ingress", "cloud.google.com/neg-status": "groups", "other": "drift"}}]}}]}]}`
+
+func TestKubernetes_APlanLeavesGKEsAnnotationsOnTheServices(t *testing.T) {
+	t.Parallel()
+	type service struct {
+		Metadata [1]struct{ Annotations map[string]string }
+	}
+	b := newBench(t)
+	for folder, c := range map[string]struct{ index, name, option string }{
+		kubernetesWorker:  {`"index_key": 0,`, "shop-orders", "-var=expose={}"},
+		kubernetesConsole: {"", "shop-console", "-var=labels={}"},
+	} {
+		b.write(t, folder+"/terraform.tfstate", fmt.Sprintf(annotatedService, c.index, c.name))
+		plan := b.plan(t, folder, "-var-file=."+valuesFile, c.option, "-refresh=false", "-target=kubernetes_service_v1.this")
+		assert.Equal(t, map[string]string{"cloud.google.com/neg": "ingress", "cloud.google.com/neg-status": "groups"},
+			after[service](t, plan, "kubernetes_service_v1")[0].Metadata[0].Annotations, folder)
+	}
 }

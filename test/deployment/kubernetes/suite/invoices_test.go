@@ -33,6 +33,10 @@ func (s *site) invoicesWork(t *testing.T) {
 
 	route := s.path("services", s.apps["invoices"].Name+":http", "proxy", "reminders", "2027-0001")
 	require.JSONEq(t, `{"reminders": 1}`, string(s.call(t, http.MethodGet, route)), "the example's own route, through its Service")
+
+	// GKE adds these to every Service.
+	s.kubectl(t, "annotate", "services", "--namespace", s.namespace, "--selector", "app.kubernetes.io/part-of=kesita",
+		`cloud.google.com/neg={"ingress":true}`, `cloud.google.com/neg-status={"zones":["zone1"]}`)
 	scenario.RequireEmptyPlan(t, s.options)
 }
 
