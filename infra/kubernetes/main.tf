@@ -133,6 +133,7 @@ module "service" {
   resources                   = each.value.site.resources != null ? each.value.site.resources : each.value.resources
   volumes                     = merge(each.value.volumes, each.value.site.volumes)
   service_account_annotations = each.value.site.service_account_annotations
+  network_policy              = each.value.site.network_policy
 
   earlier_versions = {
     for version, kept in merge(each.value.earlier_versions, each.value.site.earlier_versions) :

@@ -39,6 +39,7 @@ variable "foundation" {
       resources                   = optional(object({ requests = optional(map(string)), limits = optional(map(string)) }))
       volumes                     = optional(map(object({ path = string, config_map = optional(string), secret = optional(string), claim = optional(string), read_only = optional(bool) })), {})
       further_databases           = optional(list(object({ host = string })), [])
+      network_policy              = optional(object({ from = list(object({ namespace = optional(string), pod_labels = optional(map(string)), cidr = optional(string) })) }))
       earlier_versions = optional(map(object({
         digest                = string
         replicas              = optional(number)

@@ -252,7 +252,7 @@ variable "ephemeral_storage" {
 }
 
 variable "expose" {
-  description = "Creates a ClusterIP Service for the worker's own routes. The port has no authentication, and also serves `/metrics`."
+  description = "Creates a ClusterIP Service for the worker's own routes. The port has no authentication, and also serves `/metrics`; see `network_policy`."
   type        = object({ port = optional(number, 80), annotations = optional(map(string), {}) })
   default     = null
 }
@@ -298,6 +298,29 @@ variable "move_workflows" {
   type        = bool
   default     = false
   nullable    = false
+}
+
+variable "network_policy" {
+  description = "Creates NetworkPolicies that admit only the sources in `from` to the workers' port, and nobody to their other ports. A source is either a `cidr`, or the pods of a `namespace` that have all `pod_labels`. Without `namespace` it means the workers' own, and without `pod_labels` all of its pods. Outgoing connections are not restricted."
+  type = object({
+    from = list(object({ namespace = optional(string), pod_labels = optional(map(string), {}), cidr = optional(string) }))
+  })
+  default = null
+
+  validation {
+    condition = var.network_policy == null || try(alltrue([
+      for source in var.network_policy.from : (source.cidr != null) != (source.namespace != null || length(source.pod_labels) > 0)
+    ]), false)
+    error_message = "A source in network_policy.from is empty, or mixes addresses with pods. Write either cidr, or one or both of namespace and pod_labels. To admit nobody, write from = []."
+  }
+
+  validation {
+    condition = try(alltrue([
+      for source in var.network_policy.from :
+      (source.cidr == null || can(cidrhost(source.cidr, 0))) && (source.namespace == null || can(regex("^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$", source.namespace)))
+    ]), true)
+    error_message = "A source in network_policy.from has a malformed cidr or namespace. Write a range such as 10.0.0.0/16, or the name of one namespace."
+  }
 }
 
 variable "pod_annotations" {

@@ -473,6 +473,49 @@ run "the_callers_own_endpoint_groups_are_applied" {
   }
 }
 
+run "a_network_policy_admits_only_its_sources_to_the_workers_port" {
+  command = plan
+
+  variables {
+    adopted          = { port = 3000 }
+    earlier_versions = { v1 = { image = var.image } }
+    network_policy   = { from = [{ namespace = "monitoring", pod_labels = { app = "prometheus" } }, { pod_labels = { app = "web" } }, { cidr = "10.0.0.0/16" }] }
+  }
+
+  assert {
+    condition = [
+      for rule in kubernetes_network_policy_v1.this["shop-orders"].spec[0].ingress : join(" ", concat(
+        rule.ports[*].port, rule.from[0].ip_block[*].cidr,
+        flatten([for selector in rule.from[0].namespace_selector : values(selector.match_labels)]),
+        flatten([for selector in rule.from[0].pod_selector : values(selector.match_labels)]),
+      ))
+    ] == ["3000 monitoring prometheus", "3000 web", "3000 10.0.0.0/16"]
+    error_message = "a namespace and its labels are one source"
+  }
+
+  assert {
+    condition = alltrue([
+      for name, deployment in { shop-orders = kubernetes_deployment_v1.this, shop-orders-earlier = kubernetes_deployment_v1.earlier["v1"] } : alltrue([
+        for label, value in kubernetes_network_policy_v1.this[name].spec[0].pod_selector[0].match_labels : deployment.spec[0].template[0].metadata[0].labels[label] == value
+      ])
+    ])
+    error_message = "current and kept workers are protected"
+  }
+}
+
+run "a_network_policy_without_a_source_admits_nobody" {
+  command = plan
+
+  variables {
+    network_policy = { from = [] }
+  }
+
+  assert {
+    condition     = length(kubernetes_network_policy_v1.this["shop-orders"].spec[0].ingress) == 0 && join(",", kubernetes_network_policy_v1.this["shop-orders"].spec[0].policy_types) == "Ingress"
+    error_message = "no rule, and outgoing connections stay open"
+  }
+}
+
 run "refuses_a_url_as_the_host" {
   command = plan
 
@@ -904,4 +947,24 @@ run "refuses_an_empty_previous_installation" {
   }
 
   expect_failures = [var.previous_installation]
+}
+
+run "refuses_an_empty_source" {
+  command = plan
+
+  variables {
+    network_policy = { from = [{}] }
+  }
+
+  expect_failures = [var.network_policy]
+}
+
+run "refuses_an_address_without_a_prefix" {
+  command = plan
+
+  variables {
+    network_policy = { from = [{ cidr = "10.0.0.1" }] }
+  }
+
+  expect_failures = [var.network_policy]
 }
