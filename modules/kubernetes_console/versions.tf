@@ -4,7 +4,7 @@ terraform {
   required_providers {
     kubernetes = {
       source  = "hashicorp/kubernetes"
-      version = "~> 3.1"
+      version = "~> 3.1, != 3.2.0"
     }
   }
 }
