@@ -201,12 +201,15 @@ func (s *shop) anEarlierVersionIsKept(t *testing.T) {
 	require.Contains(t, said, preorder)
 	require.True(t, ready(s.earlier()))
 
-	s.rewrite(t, "main.tf", lastSetting, lastSetting+"\nmove_workflows = true")
+	s.rewrite(t, "main.tf", lastSetting, lastSetting+"\nmove_workflows = true\nvolumes = { scratch = { path = \"/scratch\" } }")
 	remove = s.keepTheFirstVersion(t)
 	s.apply(t)
 	remove()
 	s.apply(t)
 	require.Empty(t, s.earlier())
+	require.True(t, slices.ContainsFunc(s.Cloud.Requests(), func(r arm.Request) bool {
+		return r.Method == http.MethodDelete && strings.Contains(r.Path, "/jobs/removal-")
+	}), "with volumes, the check runs in a temporary job")
 }
 
 func (s *shop) thePreorderIsShipped(t *testing.T) {
