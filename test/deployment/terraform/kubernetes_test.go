@@ -181,7 +181,8 @@ func TestKubernetes_WithoutVerifyHostEveryURLChecksOnlyTheAuthority(t *testing.T
 const annotatedService = `{"version": 4, "serial": 1, "lineage": "gke", "resources": [{
 	"mode": "managed", "type": "kubernetes_service_v1", "name": "this", "provider": "provider[\"registry.terraform.io/hashicorp/kubernetes\"]",
 	"instances": [{%s "schema_version": 1, "attributes": {"id": "shop/%[2]s", "metadata": [{"name": %[2]q, "namespace": "shop",
-		"annotations": {"cloud.google.com/neg": "ingress", "cloud.google.com/neg-status": "groups", "other": "drift"}}]}}]}]}`
+		"annotations": {"cloud.google.com/neg": "ingress", "cloud.google.com/neg-status": "groups", "other": "drift"}}],
+		"spec": [{"type": "ClusterIP", "cluster_ip": "10.0.0.1", "cluster_ips": ["10.0.0.1"], "health_check_node_port": 0}]}}]}]}`
 
 func TestKubernetes_APlanLeavesGKEsAnnotationsOnTheServices(t *testing.T) {
 	t.Parallel()
