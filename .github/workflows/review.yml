@@ -47,8 +47,13 @@ jobs:
         with: { variables: "${{ toJSON(vars) }}" }
       - uses: ./.github/actions/kubernetes
         if: ${{ vars.PLATFORM == 'kubernetes' }}
-        with: { kubeconfig: "${{ secrets.KUBECONFIG_FILE }}", registries: "${{ secrets.DOCKER_CONFIG_FILE }}" }
-      # Against the state alone. A refresh needs the right to list the apps' secrets, and nobody has reviewed this code yet.
+        with:
+          kubeconfig: ${{ secrets.KUBECONFIG_FILE }}
+          registries: ${{ secrets.DOCKER_CONFIG_FILE }}
+          aws-role: ${{ vars.AWS_ROLE_ARN }}
+          aws-region: ${{ vars.AWS_REGION }}
+          logins: ${{ vars.PRODUCTION_REGISTRY }}
+      # A refresh needs the right to list the apps' secrets, and nobody has reviewed this code yet. Data sources are still read.
       - run: |
           [ "$PLATFORM" = kubernetes ] || az acr login --name "${REGISTRY%%.*}"
           terraform -chdir="$WORKERS" init -input=false -backend-config=backend.hcl

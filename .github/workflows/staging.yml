@@ -38,7 +38,12 @@ jobs:
         with: { variables: "${{ toJSON(vars) }}" }
       - uses: ./.github/actions/kubernetes
         if: ${{ vars.PLATFORM == 'kubernetes' }}
-        with: { kubeconfig: "${{ secrets.KUBECONFIG_FILE }}", registries: "${{ secrets.DOCKER_CONFIG_FILE }}" }
+        with:
+          kubeconfig: ${{ secrets.KUBECONFIG_FILE }}
+          registries: ${{ secrets.DOCKER_CONFIG_FILE }}
+          aws-role: ${{ vars.AWS_ROLE_ARN }}
+          aws-region: ${{ vars.AWS_REGION }}
+          logins: ${{ vars.STAGING_REGISTRY }} ${{ vars.PRODUCTION_REGISTRY }}
       - env:
           KESITA_SIGNING_KEY: ${{ secrets.KESITA_SIGNING_KEY }}
           REGISTRIES: ${{ vars.STAGING_REGISTRY }} ${{ vars.PRODUCTION_REGISTRY }}
@@ -53,7 +58,7 @@ jobs:
   deploy:
     needs: [build]
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 180 # longer than the modules wait for a migration, a replay check and the rollouts
     environment: staging
     permissions: { contents: read, id-token: write }
     steps:
@@ -67,7 +72,11 @@ jobs:
         with: { variables: "${{ toJSON(vars) }}" }
       - uses: ./.github/actions/kubernetes
         if: ${{ vars.PLATFORM == 'kubernetes' }}
-        with: { kubeconfig: "${{ secrets.KUBECONFIG_FILE }}", registries: "${{ secrets.DOCKER_CONFIG_FILE }}" }
+        with:
+          kubeconfig: ${{ secrets.KUBECONFIG_FILE }}
+          registries: ${{ secrets.DOCKER_CONFIG_FILE }}
+          aws-role: ${{ vars.AWS_ROLE_ARN }}
+          aws-region: ${{ vars.AWS_REGION }}
       - run: |
           cp release/release.auto.tfvars.json "$WORKERS"
           terraform -chdir="$WORKERS" init -input=false -backend-config=backend.hcl
@@ -77,7 +86,7 @@ jobs:
   verify:
     needs: [deploy]
     runs-on: ${{ vars.STAGING_RUNNER }}
-    timeout-minutes: 60
+    timeout-minutes: 180 # the tests apply too
     environment: staging
     permissions: { contents: read, id-token: write }
     steps:
@@ -91,7 +100,11 @@ jobs:
         with: { variables: "${{ toJSON(vars) }}" }
       - uses: ./.github/actions/kubernetes
         if: ${{ vars.PLATFORM == 'kubernetes' }}
-        with: { kubeconfig: "${{ secrets.KUBECONFIG_FILE }}", registries: "${{ secrets.DOCKER_CONFIG_FILE }}" }
+        with:
+          kubeconfig: ${{ secrets.KUBECONFIG_FILE }}
+          registries: ${{ secrets.DOCKER_CONFIG_FILE }}
+          aws-role: ${{ vars.AWS_ROLE_ARN }}
+          aws-region: ${{ vars.AWS_REGION }}
       - env:
           SOURCE: ${{ vars.VERIFY_SOURCE }}
         run: |

@@ -12,7 +12,8 @@ runs:
         client-id: ${{ fromJSON(inputs.variables).ARM_CLIENT_ID }}
         tenant-id: ${{ fromJSON(inputs.variables).ARM_TENANT_ID }}
         subscription-id: ${{ fromJSON(inputs.variables).ARM_SUBSCRIPTION_ID }}
-    # az gets new tokens only in the first minutes after the login, so the one for vaults is fetched now.
+    # az gets new tokens only in the first minutes after the login, so the one for vaults is fetched now. With ARM_USE_OIDC, Terraform
+    # and the modules' scripts renew their own.
     - shell: bash
       env:
         VARIABLES: ${{ inputs.variables }}

@@ -5,6 +5,12 @@ inputs:
     description: The content of a kubeconfig file, if the job needs the cluster
   registries:
     description: The content of a Docker config.json, if the job needs a registry
+  aws-role:
+    description: The IAM role to assume with the job's OIDC token, for EKS and ECR
+  aws-region:
+    description: The region in which that role is assumed
+  logins:
+    description: The registries that the job uses, separated by spaces. With aws-role, the job logs in to those of ECR.
 runs:
   using: composite
   steps:
@@ -24,3 +30,11 @@ runs:
           printf '%s\n' "$DOCKER_CONFIG_FILE" >"$RUNNER_TEMP/docker/config.json"
           echo "DOCKER_CONFIG=$RUNNER_TEMP/docker" >>"$GITHUB_ENV"
         fi
+    # The sign-in to another cloud belongs here too. Every job that calls this action has id-token: write.
+    - if: ${{ inputs.aws-role != '' }}
+      shell: bash
+      env:
+        ROLE: ${{ inputs.aws-role }}
+        AWS_REGION: ${{ inputs.aws-region }}
+        LOGINS: ${{ inputs.logins }}
+      run: bash "$GITHUB_ACTION_PATH/aws.sh"

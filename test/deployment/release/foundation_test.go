@@ -63,7 +63,7 @@ func (p *pipeline) lay(t *testing.T) {
 	}})
 	require.NoError(t, err)
 	write(t, string(text), s.Folder, "foundation.auto.tfvars.json")
-	write(t, `resource "azurerm_monitor_metric_alert" "database" { for_each = {} }`, p.root, withoutMetrics)
+	write(t, `resource "azurerm_monitor_metric_alert" "database" { for_each = {} }`, p.Root, withoutMetrics)
 }
 
 // withoutMetrics keeps the metric alerts out of the applies, for the same reason. The plan of the pull request has them.

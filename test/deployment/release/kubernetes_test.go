@@ -21,23 +21,21 @@ const (
 // deployment without a cluster; test/deployment/kubernetes applies the same modules to one.
 func prepareKubernetes(t *testing.T) *pipeline {
 	p := newPipeline(t, release.PlatformKubernetes, "kubernetes")
-	p.values["vars.PRODUCTION_REGISTRY"] += "/acme/live"
-	p.env = append(p.env, "KUBE_CONFIG_PATH=", "KUBE_CONFIG_PATHS=", "KUBERNETES_SERVICE_HOST=")
-	tree, err := filepath.Abs(source)
-	require.NoError(t, err)
-	p.do(t, "git -C '"+tree+"' ls-files --cached --others --exclude-standard modules infra/kubernetes environments/kubernetes | tar -C '"+tree+"' -cT - | tar -x")
-	write(t, `{"foundation": {"namespace": {"name": "kesita", "uid": "of-staging"}}}`, p.root, kubernetesStaging, "foundation.auto.tfvars.json")
+	p.Values["vars.PRODUCTION_REGISTRY"] += "/acme/live"
+	p.Env = append(p.Env, "KUBE_CONFIG_PATH=", "KUBE_CONFIG_PATHS=", "KUBERNETES_SERVICE_HOST=")
+	p.Copy(t, "modules infra/kubernetes environments/kubernetes")
+	write(t, `{"foundation": {"namespace": {"name": "kesita", "uid": "of-staging"}}}`, p.Root, kubernetesStaging, "foundation.auto.tfvars.json")
 	for name, text := range map[string]string{
 		"backend_override.tf": "terraform {\n  backend \"local\" {}\n}\n",
-		"backend.hcl":         `path = "` + p.kept + `/state"`,
+		"backend.hcl":         `path = "` + p.Kept + `/state"`,
 		"site.auto.tfvars":    `runbook_base_url = "https://example.com/runbooks"`,
 		"foundation.auto.tfvars.json": `{"foundation": {"name": "kesita", "namespace": {"name": "kesita"},
-			"registry": {"login_server": "` + p.values["vars.PRODUCTION_REGISTRY"] + `"}, "database": {"host": "db", "connections": 600},
+			"registry": {"login_server": "` + p.Values["vars.PRODUCTION_REGISTRY"] + `"}, "database": {"host": "db", "connections": 600},
 			"services": {"product": {"secrets": {"PROVIDER_URL": {"name": "provider", "key": "url"}}}, "corpus": {}}}}`,
 	} {
-		write(t, text, p.root, kubernetesProduction, name)
+		write(t, text, p.Root, kubernetesProduction, name)
 	}
-	p.do(t, firstCommit)
+	p.Begin(t)
 	return p
 }
 
@@ -46,14 +44,14 @@ func TestKubernetes_AReleaseGoesFromAMergeToACheckedPlan(t *testing.T) {
 	p := prepareKubernetes(t)
 	built := p.proposeOnKubernetes(t)
 
-	reviewed, said := p.run(t, "review/check", "release")
+	reviewed, said := p.Run(t, "review/check", "release")
 	require.Regexp(t, `against +Kubernetes\nnamespace +kesita \(of-staging\)`, said)
-	require.Contains(t, read(t, p.kept, "gh"), "/product@"+built["product"], "the pull request shows the plan")
+	require.Contains(t, read(t, p.Kept, "gh"), "/product@"+built["product"], "the pull request shows the plan")
 	t.Run("TheCheckRefuses", func(t *testing.T) { p.kubernetesRefusals(t, reviewed) })
 
-	p.do(t, "git merge release")
-	p.run(t, "production/plan", "main")
-	require.FileExists(t, filepath.Join(p.kept, "plan/plan"), "the plan is kept for the job that applies it")
+	p.Do(t, "git merge release")
+	p.Run(t, "production/plan", "main")
+	require.FileExists(t, filepath.Join(p.Kept, "plan/plan"), "the plan is kept for the job that applies it")
 	t.Run("WithAnEarlierVersion", func(t *testing.T) { p.keepEarlierVersion(t, built["product"]) })
 }
 
@@ -65,18 +63,18 @@ func (p *pipeline) proposeOnKubernetes(t *testing.T) release.Digests {
 		Digests: built, Passed: map[string]bool{"TheFenceHolds": true},
 	})
 	require.NoError(t, err)
-	write(t, string(report), p.kept, "report/report.json")
-	p.run(t, "staging/propose", "main")
+	write(t, string(report), p.Kept, "report/report.json")
+	p.Run(t, "staging/propose", "main")
 	return built
 }
 
 // keepEarlierVersion proposes a second release, in which the first one's product is kept, and corpus is an adopted application.
 func (p *pipeline) keepEarlierVersion(t *testing.T, digest string) {
-	p.do(t, spoiling+`edit `+kubernetesProduction+`/foundation.auto.tfvars.json '.foundation.services.product.earlier_versions.v1.digest = "`+digest+`"'
+	p.Do(t, spoiling+`edit `+kubernetesProduction+`/foundation.auto.tfvars.json '.foundation.services.product.earlier_versions.v1.digest = "`+digest+`"'
 		sed -i 's/^    corpus = {/&\n adopted = { port = 3000 }/' `+kubernetesProduction+`/main.tf
 		git commit --all --message 'keep v1'`)
 	require.NotEqual(t, digest, p.proposeOnKubernetes(t)["product"])
-	folder, _ := p.run(t, "review/check", "release")
+	folder, _ := p.Run(t, "review/check", "release")
 	plan := read(t, folder, "plan.json")
 	require.Contains(t, plan, "/product@"+digest)
 	require.Contains(t, plan, `"adopt"`)
@@ -170,9 +168,9 @@ func (p *pipeline) kubernetesRefusals(t *testing.T, folder string) {
 // none if rule is empty.
 func (p *pipeline) requireRefusal(t *testing.T, folder, workers, change, rule string) {
 	t.Helper()
-	said, err := p.shell(t, folder, spoiling+"git reset --hard\n"+change+"\n"+`kesita release check --plan plan.json --registry "$REGISTRY" "$@"`,
-		"WORKERS="+workers, "REGISTRY="+p.values["vars.PRODUCTION_REGISTRY"],
-		"KESITA_TRUSTED_KEYS="+p.values["vars.KESITA_TRUSTED_KEYS"], "KESITA_SIGNING_KEY="+p.values["secrets.KESITA_SIGNING_KEY"])
+	said, err := p.Shell(t, folder, spoiling+"git reset --hard\n"+change+"\n"+`kesita release check --plan plan.json --registry "$REGISTRY" "$@"`,
+		"WORKERS="+workers, "REGISTRY="+p.Values["vars.PRODUCTION_REGISTRY"],
+		"KESITA_TRUSTED_KEYS="+p.Values["vars.KESITA_TRUSTED_KEYS"], "KESITA_SIGNING_KEY="+p.Secrets["signing"]["KESITA_SIGNING_KEY"])
 	if rule == "" {
 		require.NoError(t, err, said)
 		return

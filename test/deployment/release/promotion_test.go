@@ -12,51 +12,57 @@ import (
 
 	"github.com/kesita/platform/cmd/kesita/release"
 	"github.com/kesita/platform/test/deployment/azure/staging"
+	"github.com/kesita/platform/test/deployment/release/actions"
 )
 
 func TestAReleaseGoesFromAMergeToProductionAndBack(t *testing.T) {
 	t.Parallel()
 	p := prepare(t)
 	first := p.propose(t)
-	p.do(t, "git merge release")
+	p.Do(t, "git merge release")
 	p.deploy(t, first)
 
 	t.Run("ACommitOfDigestsMakesNoOtherImages", func(t *testing.T) { require.Equal(t, first, p.build(t)) })
 	t.Run("ThePageOnDeployingPushesTheSameImages", func(t *testing.T) { p.pushByHand(t, first) })
 	t.Run("ThePageReadsTheEvidence", func(t *testing.T) {
 		command := regexp.MustCompile("`(jq [^`]+)`").FindStringSubmatch(read(t, source, "docs/release.md"))[1]
-		require.Contains(t, p.do(t, "cd "+production+"; "+command), first["product"])
+		require.Contains(t, p.Do(t, "cd "+production+"; "+command), first["product"])
 	})
 
-	p.do(t, "git switch --create feature; echo more >README.md; git add README.md; git commit --message second; git switch main")
-	_, said := p.run(t, "review/changes", "feature")
+	p.Do(t, "git switch --create feature; echo more >README.md; git add README.md; git commit --message second; git switch main")
+	_, said := p.Run(t, "review/changes", "feature")
 	require.Equal(t, "production=unchanged\n", said)
-	p.do(t, "git merge feature")
+	p.Do(t, "git merge feature")
 	second := p.propose(t)
 	require.NotEqual(t, first, second)
-	_, said = p.run(t, "review/changes", "release")
+	_, said = p.Run(t, "review/changes", "release")
 	require.Empty(t, said)
 
-	p.do(t, "git switch --create reviewed release; git rm "+withoutMetrics+"; git commit --message metrics; git switch main")
+	p.Do(t, "git switch --create reviewed release; git rm "+withoutMetrics+"; git commit --message metrics; git switch main")
 	asked := len(p.site.Cloud.Requests())
-	reviewed, said := p.run(t, "review/check", "reviewed")
+	reviewed, said := p.Run(t, "review/check", "reviewed")
 	require.Regexp(t, `against +https://management.azure.com`, said)
 	t.Run("APullRequestShowsItsPlanAndReadsNoSecret", func(t *testing.T) {
-		require.Regexp(t, `(?s)pr create .*pr comment 7 .*`+first["product"]+`" -> "\S+`+second["product"], read(t, p.kept, "gh"))
+		require.Regexp(t, `(?s)pr create .*pr comment 7 .*`+first["product"]+`" -> "\S+`+second["product"], read(t, p.Kept, "gh"))
 		for _, request := range p.site.Cloud.Requests()[asked:] {
 			require.Equal(t, "GET", request.Method, "%v", request)
 		}
 		for _, login := range []string{"administrator", "product_owner", "product_worker"} {
-			require.NotContains(t, read(t, p.kept, "state"), p.site.Password(login))
+			require.NotContains(t, read(t, p.Kept, "state"), p.site.Password(login))
 		}
 	})
 	t.Run("TheCheckRefuses", func(t *testing.T) { p.refusals(t, reviewed) })
 
-	p.do(t, "git merge release")
-	p.deploy(t, second)
-	p.do(t, "COMMIT=HEAD\n"+block(t, "release.md", "git revert"))
+	p.Do(t, "git merge release")
+	applied := p.deploy(t, second)
+	t.Run("APlanIsAppliedOnlyOnce", func(t *testing.T) {
+		_, said, err := p.Approve(t, applied)
+		require.Error(t, err)
+		require.Contains(t, said, "Saved plan is stale")
+	})
+	p.Do(t, "COMMIT=HEAD\n"+actions.Block(t, source, "release.md", "git revert"))
 	t.Run("AnApprovalOfAnOlderCommitAppliesNothing", func(t *testing.T) {
-		_, said, err := p.try(t, "production/apply", "main~1")
+		_, said, err := p.Approve(t, applied)
 		require.Error(t, err)
 		require.Contains(t, said, "diff --git a/"+production)
 	})
@@ -64,24 +70,24 @@ func TestAReleaseGoesFromAMergeToProductionAndBack(t *testing.T) {
 }
 
 func (p *pipeline) build(t *testing.T) release.Digests {
-	p.run(t, "staging/build", "main")
-	built, err := release.Read(filepath.Join(p.kept, "release"))
+	p.Run(t, "staging/build", "main")
+	built, err := release.Read(filepath.Join(p.Kept, "release"))
 	require.NoError(t, err)
 	return built
 }
 
 // pushByHand follows step 3 of docs/deploy.md, with a registry that is empty. The repository's kesita is a small one, so ours stands in.
 func (p *pipeline) pushByHand(t *testing.T, wanted release.Digests) {
-	folder, address := t.TempDir(), emptyRegistry(t)
+	folder, address := t.TempDir(), actions.Registry(t, true)
 	write(t, `{"foundation": {"registry": {"login_server": "`+address+`"}}}`, folder, "workers/foundation.auto.tfvars.json")
-	step := strings.ReplaceAll(block(t, "deploy.md", "registry="), "go run ./cmd/kesita", "kesita")
-	said, err := p.shell(t, folder, "git clone --quiet "+p.root+" kesita\n"+step)
+	step := strings.ReplaceAll(actions.Block(t, source, "deploy.md", "registry="), "go run ./cmd/kesita", "kesita")
+	said, err := p.Shell(t, folder, "git clone --quiet "+p.Root+" kesita\n"+step)
 	require.NoError(t, err, said)
 	pushed, err := release.Read(filepath.Join(folder, "workers"))
 	require.NoError(t, err)
 	require.Equal(t, wanted, pushed)
 	for name, digest := range pushed {
-		p.do(t, "curl --silent --fail --head http://"+address+"/v2/"+name+"/manifests/"+digest)
+		p.Do(t, "curl --silent --fail --head http://"+address+"/v2/"+name+"/manifests/"+digest)
 	}
 }
 
@@ -93,26 +99,21 @@ func (p *pipeline) propose(t *testing.T) release.Digests {
 		ResourceManager: "https://management.azure.com", Database: stagingDatabase, Digests: built, Passed: map[string]bool{"TheFenceHolds": true},
 	})
 	require.NoError(t, err)
-	write(t, string(report), p.kept, "report/report.json")
-	p.run(t, "staging/propose", "main")
+	write(t, string(report), p.Kept, "report/report.json")
+	p.Run(t, "staging/propose", "main")
 	return built
 }
 
-func (p *pipeline) deploy(t *testing.T, wanted release.Digests) {
-	p.run(t, "production/plan", "main")
-	fingerprints := regexp.MustCompile(`with the fingerprint (\w+)`).FindAllStringSubmatch(read(t, p.kept, "summary"), -1)
-	planned := fingerprints[len(fingerprints)-1][1]
-	p.values["needs.plan.outputs.fingerprint"] = planned
-	_, said, err := p.try(t, "production/apply", "main") // with the approval of the plan before, if there was one
-	require.Error(t, err)
-	require.Contains(t, said, "The plan is now "+planned)
-
-	p.values["inputs.approve"] = planned
-	p.run(t, "production/apply", "main")
+// deploy plans and approves main, and returns the ID of the run that planned.
+func (p *pipeline) deploy(t *testing.T, wanted release.Digests) (id string) {
+	id = p.Plan(t)
+	_, said, err := p.Approve(t, id)
+	require.NoError(t, err, said)
 	for _, service := range staging.Services() {
 		worker := p.site.Cloud.Find(p.site.App(service)).Objects("properties", "template", "containers")[0]
 		require.Equal(t, service+"@"+wanted[service], path.Base(worker.Text("image")))
 	}
+	return id
 }
 
 // spoiling are functions for the cases below. Each changes one thing of a pull request that passed.

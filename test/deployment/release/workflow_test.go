@@ -9,12 +9,15 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/kesita/platform/test/deployment/release/actions"
 )
 
 // job is one of any workflow; text has its variables and steps.
 type job struct {
 	name, environment, text string
 	on                      any
+	minutes                 int
 }
 
 func jobs(t *testing.T) (all []job) {
@@ -22,9 +25,9 @@ func jobs(t *testing.T) (all []job) {
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
 	for _, file := range files {
-		w := readWorkflow(t, strings.TrimSuffix(filepath.Base(file), ".yml"))
+		w := actions.ReadWorkflow(t, source, strings.TrimSuffix(filepath.Base(file), ".yml"))
 		for name, one := range w.Jobs {
-			all = append(all, job{filepath.Base(file) + ": " + name, one.Environment, fmt.Sprint(w.Env, one.Env, one.Steps), w.On})
+			all = append(all, job{filepath.Base(file) + ": " + name, one.Environment, fmt.Sprint(w.Env, one.Env, one.Steps), w.On, one.Minutes})
 		}
 	}
 	return all
@@ -63,10 +66,23 @@ func TestProductionIsAppliedAfterItsCommitAndFromTheCheckedPlan(t *testing.T) {
 			require.NotContains(t, j.text, " apply", j.name)
 		}
 	}
-	w := readWorkflow(t, "production")
-	require.Equal(t, []string{"plan"}, w.Jobs["apply"].Needs)
+	w := actions.ReadWorkflow(t, source, "production")
+	require.Contains(t, w.Jobs["plan"].If, "&& inputs.approve == ''", "an approval makes no second plan")
 	require.Equal(t, "${{ inputs.approve != '' }}", w.Jobs["apply"].If, "a push only plans")
 	require.Contains(t, fmt.Sprint(w.Jobs["plan"]), "kesita release check")
+}
+
+// A job that GitHub cancels prints no reason, and leaves the state locked.
+func TestJobsThatApply_OutlastTheModulesWaits(t *testing.T) {
+	t.Parallel()
+	// The default waits on Azure, in minutes. Those on Kubernetes are no longer in sum.
+	const migration, earlier, replay, output, rollout = 65, 20, 35, 5, 20
+	for _, j := range jobs(t) {
+		if j.environment == "staging" || j.environment == "production" {
+			require.Greater(t, j.minutes, migration+earlier+replay+output+rollout, j.name)
+			require.Contains(t, read(t, source, ".github/actions/kubernetes/aws.sh"), fmt.Sprint("--duration-seconds ", 60*j.minutes), j.name)
+		}
+	}
 }
 
 func TestGitIgnoresNoFileThatAWorkflowNeeds(t *testing.T) {
