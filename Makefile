@@ -81,7 +81,7 @@ infrastructure: ## test the Terraform modules, the images and the release comman
 	@bash test/check.sh infrastructure
 
 .PHONY: check
-check: ## run the nightly checks: make ci, make infrastructure, the slow tests, the race detector, the mutants, the model checker, a real model server and the newest DBOS
+check: ## run the nightly checks: make ci, make infrastructure, the slow tests, the race detector, the mutants, the model checker, a real model server, KEDA and the newest DBOS
 	@bash test/check.sh check
 
 # Built and not `go run`: a signal must reach the program, which then removes what it created. These variables count only when they are
@@ -91,10 +91,11 @@ KUBERNETES = echo 'kubernetes: compiling the program that runs the cluster' >&2 
 own = $(if $(call given,ROOT),-root "$$(cd "$$ROOT" && pwd || echo "$$ROOT")") $(if $(call given,SERVICE),-service "$$SERVICE") \
 	$(if $(call given,WORKFLOW),-workflow "$$WORKFLOW") $(if $(call given,QUEUE),-queue "$$QUEUE") $(if $(call given,INPUT),-input "$$INPUT") \
 	$(if $(call given,ALERTS),-alerts "$$ALERTS") $(if $(call given,WITHOUT),-without "$$WITHOUT")
+# The variables that name a cluster, as flags.
+named = $(if $(call given,KUBECONFIG),--kubeconfig "$$KUBECONFIG") $(if $(call given,REGISTRY),--registry "$$REGISTRY") $(if $(call given,LOAD),--load "$$LOAD")
 .PHONY: kubernetes
 kubernetes: ## start a Kubernetes cluster, apply and test staging, and destroy it all; needs root, or KUBECONFIG=file (docs/verify.md)
-	@$(KUBERNETES) $(if $(call given,KUBECONFIG),--kubeconfig "$$KUBECONFIG") $(if $(call given,REGISTRY),--registry "$$REGISTRY") \
-		$(if $(call given,LOAD),--load "$$LOAD") $(if $(call given,DEPLOYED),--deployed) $(if $(call given,ONLY),--only "$$ONLY") $(own)
+	@$(KUBERNETES) $(named) $(if $(call given,DEPLOYED),--deployed) $(if $(call given,ONLY),--only "$$ONLY") $(own)
 
 .PHONY: cluster
 cluster: ## keep a cluster with a registry and a database until Ctrl-C, to follow docs/kubernetes.md or run single scenarios in it
@@ -206,7 +207,15 @@ containers: ## test the container images
 deployments: providers ## rehearse the Azure guides, the alerts, the release pipeline and faults of Azure in the simulation
 	@$(STAGE) deployments
 
+.PHONY: pipeline
+pipeline: ## take a second release, a failed apply and a rollback through the release pipeline, in a Kubernetes cluster (docs/verify.md)
+	@$(KUBERNETES) --part pipeline $(named)
+
 ##@ Further stages of make check
+
+.PHONY: autoscaling
+autoscaling: ## let KEDA scale workers in a Kubernetes cluster (the first run builds KEDA; docs/verify.md)
+	@$(KUBERNETES) --part autoscaling $(named)
 
 .PHONY: slow
 slow: ## run the slow tests of costs, large inputs and rare interruptions

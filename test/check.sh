@@ -3,8 +3,8 @@
 # target's name. Each stage is a target of the Makefile. Every stage runs, also after one has failed; the end lists how long each took and
 # the commands that repeat the failures.
 #
-# The stage "kubernetes" starts a cluster of its own, which needs cgroup v1. On other machines, set CHECK_KUBECONFIG and CHECK_LOAD to what
-# docs/verify.md describes as KUBECONFIG and LOAD.
+# The stages "kubernetes", "pipeline" and "autoscaling" each start a cluster, which needs cgroup v1. On other machines, set CHECK_KUBECONFIG
+# and CHECK_LOAD to what docs/verify.md describes as KUBECONFIG and LOAD.
 set -uo pipefail
 unset MAKEFLAGS
 
@@ -19,7 +19,7 @@ stages() {
 	local target began start result variables
 	for target; do
 		began=$(date +%T) start=$SECONDS result= variables=()
-		if [ "$target" = kubernetes ] && [ -n "${CHECK_KUBECONFIG:-}" ]; then
+		if [[ $target =~ ^(kubernetes|pipeline|autoscaling)$ && -n ${CHECK_KUBECONFIG:-} ]]; then
 			variables=("KUBECONFIG=$CHECK_KUBECONFIG" "LOAD=${CHECK_LOAD:-}")
 		fi
 		make --no-print-directory "$target" "${variables[@]}" || result=', FAILED'
@@ -63,11 +63,11 @@ infrastructure() {
 	install
 	stages providers terraform
 	together staging containers
-	stages kubernetes deployments
+	stages kubernetes pipeline deployments
 }
 
 nightly() {
-	stages slow demos race attacks conformance differential llama
+	stages slow demos race attacks conformance differential llama autoscaling
 	FORMATS=1 stages compat
 	# A mutant counts as dead when a test fails, so the tests must pass without it. PASSED says that the stages above have shown that.
 	grep -q FAILED "$durations" || export PASSED=1

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs what `make check` needs besides Go, on Debian and Ubuntu; elsewhere it names what is missing. `make test` needs none of it.
-# With the argument "ci", it installs only what `make test-all` and `make ci` need, and with "kubernetes" only what `make kubernetes` and
-# `make cluster` need.
+# With the argument "ci", it installs only what `make test-all` and `make ci` need, and with "kubernetes" only what the targets that
+# start a cluster need.
 set -euo pipefail
 PATH="$PATH:/usr/sbin:/usr/local/sbin" # Debian keeps pgbouncer there
 case "${1:-}" in
@@ -14,9 +14,10 @@ esac
 
 # Each line: a command, and the packages that bring it.
 needed='git git
-openssl openssl'
+openssl openssl
+jq jq'
 if [ "${1:-}" != kubernetes ]; then
-	needed+=$'\npsql postgresql-client\npgbouncer pgbouncer\njq jq\ncurl curl'
+	needed+=$'\npsql postgresql-client\npgbouncer pgbouncer\ncurl curl'
 	# Pages are tested in a real browser; machines of GitHub have Chrome, and no package of Chromium.
 	command -v google-chrome >/dev/null || needed+=$'\nchromium chromium fonts-liberation'
 fi

@@ -1,6 +1,6 @@
-// Kubernetes is make kubernetes and make cluster. It starts a cluster or takes the one that is named, brings the images there, runs the
-// tests of package suite, and removes what was created, also after a failure or an interrupt. Run it in the repository's root.
-// See docs/verify.md.
+// Kubernetes is make kubernetes, make pipeline, make autoscaling and make cluster. It starts a cluster or takes the one that is named,
+// brings the images there, runs tests of package suite, and removes what was created, also after a failure or an interrupt. Run it in
+// the repository's root. See docs/verify.md.
 package main
 
 import (
@@ -15,10 +15,7 @@ import (
 	"syscall"
 )
 
-const (
-	report  = ".release/report.json"
-	results = "test-results/kubernetes"
-)
+const report = ".release/report.json"
 
 func main() {
 	o, err := parse(os.Args[1:], os.Stderr)
@@ -46,10 +43,14 @@ func say(format string, arguments ...any) {
 
 func test(ctx context.Context, o options) (err error) {
 	if o.kubeconfig == "" && os.Getenv("KUBECONFIG") != "" {
-		say("ignoring KUBECONFIG in the environment; to use that cluster, write KUBECONFIG=FILE after make kubernetes")
+		say("ignoring KUBECONFIG in the environment; to use that cluster, write KUBECONFIG=FILE after make %s", o.part)
 	}
-	// The report of an earlier run must not pass for this one's.
-	if err := errors.Join(os.RemoveAll(report), os.RemoveAll(results)); err != nil {
+	results := o.part.results()
+	err = os.RemoveAll(results)
+	if o.part == staging { // the report of an earlier run must not pass for this one's
+		err = errors.Join(err, os.RemoveAll(report))
+	}
+	if err != nil {
 		return err
 	}
 	r, err := newRun(o)
@@ -73,6 +74,10 @@ func test(ctx context.Context, o options) (err error) {
 		fmt.Fprint(os.Stderr, strings.Join(reasons(output.String()), ""))
 		return fmt.Errorf("the suite failed (%w); logs are in %s", err, results)
 	}
-	say("passed; the report is %s", report)
+	if o.part == staging {
+		say("passed; the report is %s", report)
+	} else {
+		say("passed")
+	}
 	return nil
 }

@@ -20,6 +20,7 @@ import (
 type options struct {
 	kubeconfig, registry, load, only string
 	deployed, serve                  bool
+	part                             part
 	// asked names a team's own staging.
 	asked request.Request
 }
@@ -33,12 +34,19 @@ func parse(args []string, usage io.Writer) (o options, err error) {
 	flags.StringVar(&o.only, "only", "", "run only the scenarios whose names match this regular expression")
 	flags.BoolVar(&o.deployed, "deployed", false, "test the staging that is already deployed in the named cluster")
 	flags.BoolVar(&o.serve, "serve", false, "only start a cluster, and keep it until Ctrl-C")
+	flags.StringVar((*string)(&o.part), "part", string(staging), "the part of the suite: kubernetes, pipeline or autoscaling")
 	o.asked.Declare(flags)
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
 	if flags.NArg() > 0 {
 		return o, fmt.Errorf("unexpected argument %q", flags.Arg(0))
+	}
+	if _, known := parts[o.part]; !known {
+		return o, fmt.Errorf("the suite has no part %q", o.part)
+	}
+	if o.part != staging && (o.deployed || o.only != "") {
+		return o, fmt.Errorf("make %s runs all its scenarios in namespaces of its own, and takes neither DEPLOYED nor ONLY", o.part)
 	}
 	if _, err := regexp.Compile(o.only); err != nil {
 		return o, fmt.Errorf("ONLY: %w", err)

@@ -38,6 +38,8 @@ func TestOptions_RefuseWhatCannotWork(t *testing.T) {
 		"ROOT needs WORKFLOW":       {named, "--deployed", "--root=" + root},
 		"or write WITHOUT=signals":  {named, "--deployed", "--root=" + root, "--workflow=checkout", "--without=alerts"},
 		"ONLY: error parsing":       {"--only=("},
+		"the suite has no part":     {"--part=helm"},
+		"neither DEPLOYED nor ONLY": {"--part=pipeline", "--only=Rollback"},
 	} {
 		t.Run(reason, func(t *testing.T) {
 			_, err := parse(args, io.Discard)

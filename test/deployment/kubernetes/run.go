@@ -35,7 +35,8 @@ const (
 // run is one run of the suite.
 type run struct {
 	options
-	// label is on the namespaces that the suite creates and on the node that it cordons. Its value starts the namespaces' names.
+	// label is on the namespaces and the cluster-wide objects that the suite creates, and on the node that it cordons.
+	// Its value starts the namespaces' names.
 	label string
 	// folder holds the suite's program, the images and the Terraform configurations.
 	folder  string
@@ -94,12 +95,12 @@ func (r *run) prepare(ctx context.Context) error {
 		return err
 	})
 	if r.needsImages() {
-		build := r.builder().All
+		build := parts[r.part].images
 		if r.deployed {
-			build = r.builder().Agent
+			build = images.Builder.Agent
 		}
 		group.Go(func() (err error) {
-			set, err = build(shared)
+			set, err = build(r.builder(), shared)
 			return err
 		})
 	}
@@ -117,7 +118,7 @@ func (r *run) startCluster(ctx context.Context) (*cluster.Cluster, error) {
 	if err := cluster.Check(); err != nil {
 		return nil, fmt.Errorf("%w; name a cluster instead, with make kubernetes KUBECONFIG=FILE (docs/verify.md)", err)
 	}
-	logs := filepath.Join(results, "cluster")
+	logs := filepath.Join(r.part.results(), "cluster")
 	if err := os.RemoveAll(logs); err != nil {
 		return nil, err
 	}
@@ -197,9 +198,9 @@ func (r *run) runSuite(ctx context.Context, output io.Writer) error {
 	if err != nil {
 		return err
 	}
-	command, err := r.command(ctx, filepath.Join(r.folder, "suite.test"), "-test.v", "-test.timeout=90m",
+	command, err := r.command(ctx, filepath.Join(r.folder, "suite.test"), "-test.v", "-test.timeout=90m", "-test.run="+parts[r.part].tests,
 		"-folder="+r.folder, "-label="+r.label, "-registry="+cmp.Or(r.registry, images.LocalRegistry), "-only="+r.only,
-		"-deployed="+strconv.FormatBool(r.deployed), "-report="+filepath.Join(root, report), "-results="+filepath.Join(root, results))
+		"-deployed="+strconv.FormatBool(r.deployed), "-report="+filepath.Join(root, report), "-results="+filepath.Join(root, r.part.results()))
 	if err != nil {
 		return err
 	}
@@ -227,7 +228,7 @@ func (r *run) cleanUp(ctx context.Context) (err error) {
 	say("cleaning up")
 	if r.touched {
 		if err = r.sweep(ctx); err != nil {
-			err = fmt.Errorf("%w\ndelete the namespaces and uncordon the node that have the label %s", err, r.label)
+			err = fmt.Errorf("%w\ndelete the objects and uncordon the node that have the label %s", err, r.label)
 		}
 	}
 	if r.own != nil {
@@ -243,7 +244,13 @@ func (r *run) sweep(ctx context.Context) (err error) {
 	key, _, _ := strings.Cut(r.label, "=")
 	commands := [][]string{{"delete", "namespaces", "--timeout=10m"}}
 	if !r.deployed {
-		commands = append([][]string{{"uncordon"}, {"label", "nodes", key + "-"}}, commands...)
+		commands = append([][]string{
+			{"uncordon"},
+			{"label", "nodes", key + "-"},
+			{"delete", "customresourcedefinitions", "--timeout=2m"}, // while KEDA still runs, and removes its finalizers
+			{"delete", "apiservices,validatingwebhookconfigurations,clusterrolebindings,clusterroles"},
+			{"delete", "rolebindings", "--namespace=kube-system"},
+		}, commands...)
 	}
 	for _, args := range commands {
 		failure := r.ask(ctx, append(args, "--selector="+r.label)...)

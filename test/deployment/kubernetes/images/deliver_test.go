@@ -4,6 +4,7 @@ import (
 	"io"
 	"log"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"github.com/google/go-containerregistry/pkg/name"
@@ -12,7 +13,10 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/stretchr/testify/require"
 
+	"github.com/kesita/platform/cmd/kesita/command"
+	"github.com/kesita/platform/cmd/kesita/release"
 	"github.com/kesita/platform/test/deployment/kubernetes/images"
+	"github.com/kesita/platform/test/deployment/release/actions"
 )
 
 func TestPush_PutsAnImageWhereTerraformNamesIt(t *testing.T) {
@@ -31,4 +35,19 @@ func TestPush_PutsAnImageWhereTerraformNamesIt(t *testing.T) {
 	require.NoError(t, err)
 	_, err = remote.Head(reference)
 	require.NoError(t, err)
+}
+
+func TestWriteBuild_WritesWhatKesitaPushes(t *testing.T) {
+	t.Setenv("DOCKER_CONFIG", t.TempDir())
+	content, err := random.Image(100, 1)
+	require.NoError(t, err)
+	set, folder, host := images.Set{"product": {Repository: "product", Content: content}}, t.TempDir(), actions.Registry(t, true)
+	require.NoError(t, set.WriteBuild(folder))
+
+	var said strings.Builder
+	require.Zero(t, command.Main(t.Context(), []string{"release", "push", "--from", folder, "--registry", host}, nil, nil, &said, &said), said.String())
+
+	digests, err := release.Read(folder)
+	require.NoError(t, err)
+	require.Contains(t, said.String(), host+"/product@"+digests["product"])
 }

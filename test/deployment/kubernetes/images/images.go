@@ -44,16 +44,11 @@ type Builder struct {
 	Begin func(task string) (end func())
 }
 
-// All builds the images of the whole suite. It also writes the program of the invoices image into the folder, under the name invoices.
+// All builds the images of make kubernetes. It also writes the program of the invoices image into the folder, under the name invoices.
 func (b Builder) All(ctx context.Context) (Set, error) {
-	set, err := b.Fixtures(ctx)
+	set, err := b.bundled(ctx)
 	if err != nil {
 		return nil, err
-	}
-	for _, program := range []string{"product", "corpus", "kesita"} {
-		if set[program], err = b.release(ctx, ".", program); err != nil {
-			return nil, err
-		}
 	}
 	if err := b.compile(ctx, "./test/deployment/infra/poisoned"); err != nil {
 		return nil, err
@@ -67,6 +62,20 @@ func (b Builder) All(ctx context.Context) (Set, error) {
 		return nil, err
 	}
 	return set, b.addShop(ctx, set)
+}
+
+// bundled builds the fixtures and the images of a release of Kesita's own services.
+func (b Builder) bundled(ctx context.Context) (Set, error) {
+	set, err := b.Fixtures(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, program := range []string{"product", "corpus", "kesita"} {
+		if set[program], err = b.release(ctx, ".", program); err != nil {
+			return nil, err
+		}
+	}
+	return set, nil
 }
 
 // Fixtures builds only the image of that role.
@@ -93,15 +102,20 @@ func (b Builder) addInvoices(ctx context.Context, set Set) (err error) {
 	if set["invoices"], err = b.release(ctx, module, "invoices"); err != nil {
 		return err
 	}
-	digest, err := set["invoices"].Content.Digest()
+	return b.extract(module, set["invoices"])
+}
+
+// extract writes the program of an image that release has built into the folder, under the image's name.
+func (b Builder) extract(module string, from Image) error {
+	digest, err := from.Content.Digest()
 	if err != nil {
 		return err
 	}
-	program, err := image.Program(b.archives(module), "invoices", digest.String())
+	program, err := image.Program(b.archives(module), from.Repository, digest.String())
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(b.Folder, "invoices"), program, 0o755)
+	return os.WriteFile(filepath.Join(b.Folder, from.Repository), program, 0o755)
 }
 
 // compile writes the programs of main packages into the folder.

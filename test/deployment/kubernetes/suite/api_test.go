@@ -32,7 +32,7 @@ type kubernetes struct {
 	api     *http.Client
 	token   string // of the fixtures
 
-	// prepare sets these.
+	// prepare and startAgents set these.
 	digests      release.Digests
 	home         string            // the node of the fixtures, which no scenario disturbs
 	homeSelector map[string]string // the label that selects it
@@ -54,20 +54,23 @@ func connect(t *testing.T) *kubernetes {
 	return c
 }
 
-// prepare chooses the node of the fixtures, and starts an agent on every node.
+// prepare chooses the node of the fixtures, and reads the digests of the suite's images.
 func (c *kubernetes) prepare(t *testing.T) {
 	nodes := slices.DeleteFunc(list[node](t, c, "/api/v1/nodes", ""), func(n node) bool { return !n.usable() })
 	require.GreaterOrEqual(t, len(nodes), 2, "the cluster needs two ready nodes without taints")
 	const hostname = "kubernetes.io/hostname"
 	c.home, c.homeSelector = nodes[0].Metadata.Name, map[string]string{hostname: nodes[0].Metadata.Labels[hostname]}
-	c.startAgents(t)
+	c.readDigests(t)
 }
 
-// startAgents reads the digests of the suite's images, and starts an agent on every node.
-func (c *kubernetes) startAgents(t *testing.T) {
+func (c *kubernetes) readDigests(t *testing.T) {
 	var err error
 	c.digests, err = release.Read(*folder)
 	require.NoError(t, err)
+}
+
+// startAgents starts an agent on every node.
+func (c *kubernetes) startAgents(t *testing.T) {
 	c.agents = c.createNamespace(t, "agents", "privileged")
 	c.create(t, c.agents, "agents.yaml", nil)
 }
@@ -126,8 +129,24 @@ func (c *kubernetes) kubectl(t *testing.T, args ...string) {
 	require.NoError(t, err, "kubectl %s: %s", args, said)
 }
 
+// output runs kubectl, and returns its standard output.
+func (c *kubernetes) output(t *testing.T, args ...string) string {
+	var problems strings.Builder
+	command := exec.CommandContext(t.Context(), c.program, args...)
+	command.Stderr = &problems
+	out, err := command.Output()
+	require.NoError(t, err, "kubectl %s: %s", args, &problems)
+	return strings.TrimSpace(string(out))
+}
+
 // create creates the objects of a template in testdata.
 func (c *kubernetes) create(t *testing.T, namespace, file string, values map[string]any) {
+	said, err := c.tryKubectl(c.render(t, namespace, file, values), "create", "--validate=false", "--namespace", namespace, "--filename", "-")
+	require.NoError(t, err, "create %s: %s", file, said)
+}
+
+// render fills in a template in testdata.
+func (c *kubernetes) render(t *testing.T, namespace, file string, values map[string]any) string {
 	all, err := template.New("").Option("missingkey=error").Funcs(template.FuncMap{
 		"json":   func(value any) (string, error) { text, err := json.Marshal(value); return string(text), err },
 		"random": rand.Text,
@@ -138,8 +157,7 @@ func (c *kubernetes) create(t *testing.T, namespace, file string, values map[str
 		"Namespace": namespace, "Home": c.home, "Token": c.token, "Values": values,
 		"Image": *registry + "/" + images.Fixtures + "@" + c.digests[images.Fixtures],
 	}))
-	said, err := c.tryKubectl(manifest.String(), "create", "--validate=false", "--namespace", namespace, "--filename", "-")
-	require.NoError(t, err, "create %s: %s", file, said)
+	return manifest.String()
 }
 
 // createNamespace creates a namespace that enforces a level of the Pod Security Standards, and deletes it when the test ends.
@@ -159,7 +177,7 @@ func (c *kubernetes) createNamespace(t *testing.T, suffix, security string) (nam
 func (c *kubernetes) saveLogs(t *testing.T, namespace string) {
 	place := filepath.Join(*results, namespace)
 	require.NoError(t, os.MkdirAll(place, 0o755))
-	overview, _ := c.tryKubectl("", "get", "pods,deployments,jobs,poddisruptionbudgets,events", "--namespace", namespace, "--output=wide")
+	overview, _ := c.tryKubectl("", "get", "pods,deployments,jobs,poddisruptionbudgets,horizontalpodautoscalers,events", "--namespace", namespace, "--output=wide")
 	require.NoError(t, os.WriteFile(filepath.Join(place, "overview.txt"), []byte(overview), 0o644))
 	for _, p := range c.pods(t, namespace, "") {
 		for _, one := range p.Status.ContainerStatuses {

@@ -35,14 +35,18 @@ func (s *shop) deployUnderLoad(t *testing.T, deploy func(waiting []string)) (ord
 	for _, id := range waiting {
 		require.NoError(t, s.post(t.Context(), "/preorders/"+id+"/in-stock"))
 	}
-	all := slices.Concat(orders, waiting)
-	scenario.RequireSuccess(t, s.database, all)
+	s.requireEachStepOnce(t, slices.Concat(orders, waiting))
+	return orders
+}
+
+// requireEachStepOnce waits for orders, and requires that each has succeeded and has called each of its steps once.
+func (s *shop) requireEachStepOnce(t *testing.T, orders []string) {
+	scenario.RequireSuccess(t, s.database, orders)
 	callers := s.callers(t)
-	for _, id := range all {
+	for _, id := range orders {
 		require.Len(t, callers["/charges/"+id], 1, "charges for %s", id)
 		require.Len(t, callers["/shipments/"+id], 1, "shipments of %s", id)
 	}
-	return orders
 }
 
 // preorder returns the IDs of new orders that have been charged, and wait for their goods.
@@ -69,7 +73,7 @@ func (s *shop) callers(t *testing.T) map[string][]string {
 
 // rollOutImage applies the image of a role, and waits until the pods that it replaces are gone.
 func (s *shop) rollOutImage(t *testing.T, role string) {
-	old := s.workerNames(t)
+	old := s.workerNames(t, "shop")
 	s.release(t, s.releaseOf(role))
 	scenario.Await(t, "the old workers are gone", func() bool {
 		return !slices.ContainsFunc(s.pods(t, s.namespace, ""), func(p pod) bool { return slices.Contains(old, p.Metadata.Name) })
@@ -130,7 +134,7 @@ func (s *shop) moveWork(t *testing.T, role, version string) {
 }
 
 func (s *shop) breakingDeployIsRefused(t *testing.T) {
-	old := s.workerNames(t)
+	old := s.workerNames(t, "shop")
 	s.deployUnderLoad(t, func(waiting []string) {
 		require.NoError(t, s.releaseOf(images.ShopRenamed).Write(s.options.TerraformDir))
 		said, err := terraform.ApplyContextE(t, t.Context(), s.options)
@@ -141,7 +145,7 @@ func (s *shop) breakingDeployIsRefused(t *testing.T) {
 		}
 		t.Log("The replay check refused" + refusal)
 	})
-	require.Equal(t, old, s.workerNames(t))
+	require.Equal(t, old, s.workerNames(t, "shop"))
 	require.Equal(t, []scenario.Replica{{Ready: true}, {Ready: true}}, s.Replicas(t, "shop"))
 }
 

@@ -30,25 +30,34 @@ func (c *kubernetes) newSite(t *testing.T, suffix string) *site {
 	return s
 }
 
-// surround creates a namespace with everything that a deployment expects to find: a PostgreSQL server with a private certificate
-// authority, the Secrets of the services, a summary provider, and a recorder of HTTP requests.
+// surround creates a namespace, and furnishes it.
 func (c *kubernetes) surround(t *testing.T, suffix string, services ...string) *site {
 	s := c.newSite(t, suffix)
+	s.furnish(t, services...)
+	return s
+}
+
+// furnish adds everything that a deployment expects to find: a PostgreSQL server with a private certificate authority, the Secrets of
+// the services, a summary provider, and a recorder of HTTP requests.
+func (s *site) furnish(t *testing.T, services ...string) {
 	// The cluster may have no DNS, so everything is addressed by the IP of its Service.
-	c.create(t, s.namespace, "services.yaml", map[string]any{"Ports": map[string]int{"database": 5432, "provider": 8080, "recorder": 8080}})
+	s.create(t, s.namespace, "services.yaml", map[string]any{"Ports": map[string]int{"database": 5432, "provider": 8080, "recorder": 8080}})
 	for _, service := range list[struct {
 		Metadata metadata
 		Spec     struct{ ClusterIP string }
-	}](t, c, s.path("services"), "") {
+	}](t, s.kubernetes, s.path("services"), "") {
 		s.addresses[service.Metadata.Name] = service.Spec.ClusterIP
 	}
-	certificate, key := selfSigned(t, s.addresses["database"], "127.0.0.1")
-	c.create(t, s.namespace, "fixtures.yaml", map[string]any{
+	hosts := []string{s.addresses["database"], "127.0.0.1"}
+	if s.nameless {
+		hosts = nil
+	}
+	certificate, key := selfSigned(t, hosts...)
+	s.create(t, s.namespace, "fixtures.yaml", map[string]any{
 		"Services": services, "Certificate": certificate, "Key": key, "ProviderURL": s.url("provider"), "RecorderURL": s.url("recorder"),
 	})
 	s.awaitFixtures(t)
 	s.tunnel = s.openTunnel(t)
-	return s
 }
 
 func (s *site) awaitFixtures(t *testing.T) {

@@ -1,5 +1,5 @@
-// Package suite_test is the Terratest suite of the Kubernetes staging. make kubernetes prepares a cluster for it and starts it.
-// See docs/verify.md.
+// Package suite_test is the Terratest suite for Kubernetes. make kubernetes, make pipeline and make autoscaling each prepare a cluster
+// and start one of its tests. See docs/verify.md.
 package suite_test
 
 import (
@@ -140,14 +140,19 @@ func (e *evidence) about(t *testing.T, s *site, tests func()) {
 	}
 }
 
-func TestStaging(t *testing.T) {
-	require.NotEmpty(t, *folder, "run this test with make kubernetes")
+// begin connects to the cluster that the target of the Makefile has prepared.
+func begin(t *testing.T, target string) *kubernetes {
+	require.NotEmpty(t, *folder, "run this test with make %s", target)
 	go func() {
 		_, _ = io.Copy(io.Discard, os.Stdin) // closes when the program that started the suite has died
 		_ = syscall.Kill(0, syscall.SIGTERM)
 		os.Exit(1) // a kesita command that runs in this process catches the signal
 	}()
-	c := connect(t)
+	return connect(t)
+}
+
+func TestStaging(t *testing.T) {
+	c := begin(t, "kubernetes")
 	var seen *evidence
 	switch {
 	case asked.Root != "":
@@ -170,6 +175,7 @@ func testOwn(t *testing.T, c *kubernetes) *evidence {
 	requireAChoice(t, names(scenario.OwnSteps(asked)))
 	s := c.deployedSite(t, asked.Root)
 	if asked.Wants(request.Signals) {
+		c.readDigests(t)
 		c.startAgents(t)
 	}
 	return s.verifyOwn(t, asked, chosen)
@@ -189,6 +195,7 @@ func testFresh(t *testing.T, c *kubernetes) *evidence {
 	requireAChoice(t, allNames())
 	seen := expect(t, root, allNames())
 	c.prepare(t)
+	c.startAgents(t)
 	// The deployments that take longest stay on the fixtures' node, so the node scenarios need not wait for them.
 	var others, atHome sync.WaitGroup
 	defer atHome.Wait()
@@ -231,7 +238,7 @@ func testFresh(t *testing.T, c *kubernetes) *evidence {
 func TestPage_DescribesEveryScenario(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(root, "docs", "verify.md"))
 	require.NoError(t, err)
-	for _, name := range allNames() {
+	for _, name := range slices.Concat(allNames(), names(pipelineSteps), names(autoscalingSteps)) {
 		require.Contains(t, string(page), "| `"+name+"` |")
 	}
 }

@@ -50,7 +50,7 @@ func (s *staging) nodeIsDrained(t *testing.T) {
 	s.kubectl(t, "delete", "quota", "no-room", "--namespace", s.namespace)
 	s.AwaitReady(t)
 	s.interrupt(t, victim, func() {
-		fewest := s.fewestReady(t, func() { s.kubectl(t, append(drain, "--timeout=10m")...) })
+		fewest := s.fewestReady(t, "product", func() { s.kubectl(t, append(drain, "--timeout=10m")...) })
 		require.Positive(t, fewest, "ready workers during the drain")
 	})
 	s.AwaitReady(t)

@@ -43,7 +43,7 @@ func (s *staging) upgradeAndRollBack(t *testing.T) {
 		executed := s.executions(t)
 		s.call(t, http.MethodPost, s.fixture("provider", provider.PathHold))
 		tasks := append(s.Submit(t), s.Submit(t)...)
-		fewest := s.fewestReady(t, func() { s.release(t, s.releaseWith(product)) })
+		fewest := s.fewestReady(t, "product", func() { s.release(t, s.releaseWith(product)) })
 		scenario.Await(t, "the old workers are gone", func() bool {
 			return !slices.ContainsFunc(s.pods(t, s.namespace, s.apps["product"].Selector), pod.terminating)
 		})
@@ -55,9 +55,9 @@ func (s *staging) upgradeAndRollBack(t *testing.T) {
 	}
 }
 
-// fewestReady returns the lowest number of ready workers of the product that it sees while change runs.
-func (s *staging) fewestReady(t *testing.T, change func()) int {
-	path := s.path("pods") + "?labelSelector=" + url.QueryEscape(s.apps["product"].Selector)
+// fewestReady returns the lowest number of ready workers of a service that it sees while change runs.
+func (s *site) fewestReady(t *testing.T, service string, change func()) int {
+	path := s.path("pods") + "?labelSelector=" + url.QueryEscape(s.apps[service].Selector)
 	done, result := make(chan struct{}), make(chan int, 1)
 	go func() {
 		fewest := math.MaxInt

@@ -119,7 +119,7 @@ func (s *shop) teamVerifies(t *testing.T) {
 }
 
 func (s *shop) rolloutFails(t *testing.T) {
-	old := s.workerNames(t)
+	old := s.workerNames(t, "shop")
 	// By default, an apply would wait twenty minutes for the pod.
 	restore := s.configure(t, `timeouts = { update = "30s" }`)
 	require.NoError(t, s.releaseOf(images.ShopBroken).Write(s.options.TerraformDir))
@@ -135,13 +135,6 @@ func (s *shop) rolloutFails(t *testing.T) {
 
 	restore()
 	s.release(t, s.releaseOf("shop"))
-	require.Equal(t, old, s.workerNames(t), "the old workers have run throughout")
+	require.Equal(t, old, s.workerNames(t, "shop"), "the old workers have run throughout")
 	scenario.RequireEmptyPlan(t, s.options)
-}
-
-func (s *shop) workerNames(t *testing.T) (found []string) {
-	for _, worker := range s.workers(t, "shop") {
-		found = append(found, worker.Metadata.Name)
-	}
-	return found
 }

@@ -44,6 +44,7 @@ type site struct {
 	addresses    map[string]string // of the fixtures' Services, by name
 	tunnel       string            // a local address that leads to the database
 	nodeSelector map[string]string // nil lets the workers run on any node
+	nameless     bool              // the database's certificate names no host, as on Cloud SQL
 }
 
 // foundation is the part of the Terraform variable of that name that says how to log in to the databases.
@@ -92,24 +93,33 @@ func (s *site) apply(t *testing.T, source string, digests release.Digests, servi
 // writeRoot copies a Terraform root, gives it the site's foundation, and initializes it.
 func (s *site) writeRoot(t *testing.T, source string, services map[string]any) {
 	copied := copyRoot(t, source)
+	s.writeFoundation(t, copied, s.namespace, services)
+	s.options = scenario.RootOptions(copied)
+	terraform.InitContext(t, t.Context(), s.options)
+}
+
+// writeFoundation writes the site's variables into a Terraform root, and a backend.hcl that keeps the state in the namespace state.
+func (s *site) writeFoundation(t *testing.T, folder, state string, services map[string]any) {
 	variables, err := json.Marshal(map[string]any{"runbook_base_url": runbooks, "foundation": map[string]any{
 		"name": s.namespace, "namespace": s.identity(t), "registry": map[string]any{"login_server": *registry}, "services": services,
 		"scheduling": map[string]any{"node_selector": s.nodeSelector},
 		"database": map[string]any{
 			"host": s.addresses["database"], "connections": 400, "administrator": "postgres",
-			"certificate_authority": map[string]any{"config_map": "authority", "key": "ca.crt"},
+			"certificate_authority": map[string]any{"config_map": "authority", "key": "ca.crt", "verify_host": !s.nameless},
 		},
 	}})
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(filepath.Join(copied, request.FoundationFile), variables, 0o600))
-	require.NoError(t, os.WriteFile(filepath.Join(copied, "backend.hcl"), fmt.Appendf(nil, "namespace = %q\n", s.namespace), 0o600))
-	s.options = scenario.RootOptions(copied)
-	terraform.InitContext(t, t.Context(), s.options)
+	require.NoError(t, os.WriteFile(filepath.Join(folder, request.FoundationFile), variables, 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(folder, "backend.hcl"), fmt.Appendf(nil, "namespace = %q\n", state), 0o600))
 }
 
 // configure adds a line to the first service in the main.tf of the site's copy of its root.
 func (s *site) configure(t *testing.T, line string) (restore func()) {
-	file := filepath.Join(s.options.TerraformDir, "main.tf")
+	return configure(t, s.options.TerraformDir, line)
+}
+
+func configure(t *testing.T, folder, line string) (restore func()) {
+	file := filepath.Join(folder, "main.tf")
 	before, err := os.ReadFile(file)
 	require.NoError(t, err)
 	at := regexp.MustCompile(`services = \{\s+\w+ = \{\n`).FindIndex(before)
@@ -200,6 +210,13 @@ func (s *site) locate(t *testing.T, service, login string) string {
 // workers returns the pods of a service that are not being deleted.
 func (s *site) workers(t *testing.T, service string) []pod {
 	return slices.DeleteFunc(s.pods(t, s.namespace, s.apps[service].Selector), pod.terminating)
+}
+
+func (s *site) workerNames(t *testing.T, service string) (found []string) {
+	for _, worker := range s.workers(t, service) {
+		found = append(found, worker.Metadata.Name)
+	}
+	return found
 }
 
 func (s *site) Running(t *testing.T) release.Digests {

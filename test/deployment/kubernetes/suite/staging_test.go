@@ -23,12 +23,20 @@ type staging struct {
 
 // deployStaging applies staging to a namespace that surround has made. product is the role of the image that the product service runs.
 func (s *site) deployStaging(t *testing.T, product string) *staging {
-	s.apply(t, stagingRoot, s.releaseWith(product), map[string]any{
-		"product": map[string]any{"secrets": map[string]any{"PROVIDER_URL": map[string]string{"name": "endpoints", "key": "provider"}}},
-		"corpus":  map[string]any{"environment_variables": map[string]string{"WEB_HOSTS": net.JoinHostPort(s.addresses["provider"], "8080")}},
-	})
-	return s.open(t, s.url("provider")+provider.PathDocuments+"lamp.txt")
+	s.apply(t, stagingRoot, s.releaseWith(product), s.bundledServices(nil))
+	return s.open(t, s.document())
 }
+
+// bundledServices returns the foundation's services for product and corpus. policy is product's network_policy, or nil.
+func (s *site) bundledServices(policy map[string]any) map[string]any {
+	return map[string]any{
+		"product": map[string]any{"network_policy": policy, "secrets": map[string]any{"PROVIDER_URL": map[string]string{"name": "endpoints", "key": "provider"}}},
+		"corpus":  map[string]any{"environment_variables": map[string]string{"WEB_HOSTS": net.JoinHostPort(s.addresses["provider"], "8080")}},
+	}
+}
+
+// document returns the URL of a document that the site's corpus may read.
+func (s *site) document() string { return s.url("provider") + provider.PathDocuments + "lamp.txt" }
 
 func (c *kubernetes) releaseWith(product string) release.Digests {
 	return release.Digests{"product": c.digests[product], "corpus": c.digests["corpus"], "kesita": c.digests["kesita"]}

@@ -41,9 +41,13 @@ END
 
 etcd --data-dir etcd --unsafe-no-fsync --listen-client-urls http://127.0.0.1:2379 --advertise-client-urls http://127.0.0.1:2379 \
 	--listen-peer-urls http://127.0.0.1:2380 >log/etcd.log 2>&1 &
+# The options for the proxy and its headers let it pass requests on to another API server, such as that of KEDA's metrics.
 kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address 10.77.0.1 --advertise-address 10.77.0.1 \
 	--tls-cert-file certificate.pem --tls-private-key-file key.pem --token-auth-file tokens.csv --authorization-mode RBAC \
 	--service-account-issuer kesita-test --service-account-key-file certificate.pem --service-account-signing-key-file key.pem \
+	--proxy-client-cert-file certificate.pem --proxy-client-key-file key.pem --requestheader-client-ca-file certificate.pem \
+	--requestheader-allowed-names kesita-test --requestheader-username-headers X-Remote-User --requestheader-group-headers X-Remote-Group \
+	--requestheader-extra-headers-prefix X-Remote-Extra- \
 	--service-cluster-ip-range 10.79.0.0/24 --kubelet-preferred-address-types InternalIP --allow-privileged >log/apiserver.log 2>&1 &
 kubectl=(kubectl --kubeconfig kubeconfig --cache-dir cache --request-timeout 20s)
 await 'the API server is ready' "${kubectl[@]}" get --raw /readyz
