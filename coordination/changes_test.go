@@ -166,6 +166,34 @@ func anonymous(_ *plainApp, ctx dbos.Context) error {
 	return err
 }
 
+// unreadChild is a workflow that waits before it reads its child's result.
+func unreadChild[R any](result R) code {
+	return func(a *plainApp, name string) {
+		quote, which := func(dbos.Context, string) (R, error) { return result, nil }, instance(name+"-quote")
+		dbos.RegisterWorkflow(a.sdk, quote, dbos.WithWorkflowName(string(which)), dbos.WithInstance(which))
+		calls(func(a *plainApp, ctx dbos.Context) error {
+			handle, err := dbos.RunWorkflow(ctx, quote, "", dbos.WithRunInstance(which))
+			if err = errors.Join(err, recvGo(a, ctx)); err == nil {
+				_, err = handle.GetResult()
+			}
+			return err
+		})(a, name)
+	}
+}
+
+func unreadManagedChild[R any](result R) code {
+	return func(a *plainApp, name string) {
+		workflow.Register(a, name+"-quote", func(workflow.Context, string) (R, error) { return result, nil })
+		managedCalls[string](func(a *plainApp, ctx dbos.Context) error {
+			child, err := workflow.Start[R](ctx, workflow.Request{Queue: orders, Workflow: name + "-quote", Input: ""})
+			if err = errors.Join(err, receiveGo(a, ctx)); err == nil {
+				_, err = child.Result(ctx)
+			}
+			return err
+		})(a, name)
+	}
+}
+
 type (
 	invoice struct {
 		Amount int
@@ -173,6 +201,7 @@ type (
 		Taxes  map[string]invoiceLine
 		Note   any
 	}
+	document     struct{ Body json.RawMessage }
 	invoiceLine  struct{ Text string }
 	renamedTotal struct {
 		Total int
@@ -229,6 +258,11 @@ func plainChanges() []change {
 		return nil
 	}
 	money := returning("money", map[string]json.Number{"secret": "1.50"})
+	raw := json.RawMessage(`{"pages":3}`)
+	raws := []call{
+		returning("raw", document{raw}), returning("raws", map[string][]document{"a": {{raw}}}), returning("raw map", map[string]json.RawMessage{"a": raw}),
+		message[json.RawMessage](raw, false), message[document](document{raw}, false), recvGo,
+	}
 	long := []call{money, a, sleeps, parallel("p", "q"), child("c"), bill, message[invoice](sampleInvoice(), false), recvGo}
 	return []change{
 		{"unchanged", calls(long...), calls(long...), nil, "fits", "", false, 11},
@@ -265,8 +299,13 @@ func plainChanges() []change {
 			"doubtful", "lacks a recorded field", false, 3,
 		},
 		{"message-ignored", calls(message[string]("secret", true), recvGo), calls(message[int](0, true), recvGo), nil, "doubtful", "would go unnoticed", false, 3},
-		{"field-behind-lock", locking(bill), locking(returning("bill", renamedTotal{})), nil, "doubtful", "stands still", false, 2},
-		{"anonymous", calls(anonymous, recvGo), calls(anonymous, recvGo), nil, "doubtful", "anonymous function", false, 2},
+		{"field-behind-lock", locking(bill), locking(returning("bill", renamedTotal{})), nil, "doubtful", "lacks a recorded field", false, 2},
+		{"unchanged-behind-lock", locking(bill), locking(bill), nil, "fits", "", false, 2},
+		{"anonymous", calls(anonymous, recvGo), calls(anonymous, recvGo), nil, "fits", "", false, 2},
+		{"raw", calls(raws...), calls(raws...), nil, "fits", "", false, 8},
+		{"raw-renamed", calls(raws[0], recvGo), calls(returning("raw", struct{ Text json.RawMessage }{}), recvGo), nil, "doubtful", "[field]", false, 2},
+		{"child-unread", unreadChild(sampleInvoice()), unreadChild(renamedTotal{}), nil, "doubtful", `[field] a child "child-unread-quote"`, false, 2},
+		{"child-unread-extended", unreadChild(sampleInvoice()), unreadChild(extended{}), nil, "fits", "", false, 2},
 		{"reads-outside", calls(retries, recvGo), calls(retries, recvGo), nil, "doubtful", "outside a step", false, 1},
 	}
 }
@@ -275,7 +314,7 @@ func managedChanges() []change {
 	a, b, added, of := managedStep("a", ""), managedStep("b", ""), managedStep("added", ""), managedCalls[string]
 	naps := func(_ *plainApp, ctx dbos.Context) error { return workflow.Sleep(ctx, time.Millisecond) }
 	panics := func(*plainApp, dbos.Context) error { panic("secret") }
-	bill := managedStep("bill", sampleInvoice())
+	bill, raw := managedStep("bill", sampleInvoice()), returning("raw", document{json.RawMessage(`[1]`)})
 	return []change{
 		{"own-unchanged", of(a, naps, named("sdk"), bill, receiveGo), of(a, naps, named("sdk"), bill, receiveGo, b), "", "fits", "", false, 4},
 		{"own-renamed", of(a, receiveGo), of(added, receiveGo), "", "misfit", `step 0 is "a" in the journal and "added" in the code`, true, 1},
@@ -287,6 +326,9 @@ func managedChanges() []change {
 		{"own-sdk-type", of(named("a"), receiveGo), of(returning("a", 0), receiveGo), "", "misfit", "the result of step 0", true, 1},
 		{"own-ends-early", of(a, receiveGo), of(a), "", "misfit", "the code ends before step 1", true, 1},
 		{"own-field", of(bill, receiveGo), of(managedStep("bill", renamedTotal{}), receiveGo), "", "misfit", `"Total"`, true, 1},
+		{"own-anonymous", of(anonymous, receiveGo), of(anonymous, receiveGo), "", "fits", "", false, 1},
+		{"own-raw", of(raw, a, receiveGo), of(raw, a, receiveGo), "", "fits", "", false, 2},
+		{"own-child-unread", unreadManagedChild(sampleInvoice()), unreadManagedChild(renamedTotal{}), "", "doubtful", "[field] a child", false, 1},
 		{"own-input", of(a, receiveGo), managedCalls[int](a, receiveGo), "secret", "misfit", "the input", true, 1},
 		{"own-panics", of(a, receiveGo), of(a, panics), "", "misfit", "the code panics", false, 1},
 	}

@@ -17,7 +17,6 @@ import (
 	"github.com/jackc/pgx/v5/multitracer"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/internal/replay"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
@@ -52,9 +51,7 @@ func (r *Runtime) openForReplay(ctx context.Context, first ...func(context.Conte
 }
 
 // protect makes a connection of a process that only checks read-only.
-func (r *Runtime) protect(config *pgx.ConnConfig) {
-	replay.Protect(config, func() { r.log.Warn(context.Background(), event.Startup, event.WriteSkipped) })
-}
+func (r *Runtime) protect(config *pgx.ConnConfig) { replay.Protect(config, r.log) }
 
 func (r *Runtime) openSDKForReplay(ctx context.Context) error {
 	ctx = context.WithoutCancel(ctx)
@@ -76,7 +73,7 @@ func (r *Runtime) openSDKForReplay(ctx context.Context) error {
 	if err := r.attachSDK(); err != nil {
 		return err
 	}
-	return undocumented.InterceptLaunch(r.sdk, func() {
+	return undocumented.InterceptLaunch(r.sdk, func(what string) { replay.LogSkip(r.log, what) }, func() {
 		_ = r.launchReplay(r.sdk)
 		runtime.Goexit() // only if Config.Exit has returned
 	})
@@ -141,7 +138,7 @@ func (r *Runtime) openMover(ctx context.Context) (*Runtime, error) {
 
 // newSurvey returns a survey with the workflows that are registered now. exited is replay.Config.Exited.
 func (r *Runtime) newSurvey(ctx context.Context, exited <-chan struct{}) (replay.Survey, error) {
-	config := replay.Config{SDK: r.sdk, Sandbox: r.sandbox, Managed: r.host.Knows, Exited: exited, NoProbes: r.settings.Replay.AcceptDoubts}
+	config := replay.Config{SDK: r.sdk, Sandbox: r.sandbox, Managed: r.host.Knows, Exited: exited, Journal: r.journal, Accepted: r.settings.Replay.AcceptDoubts}
 	config.Serializer, config.Queues = r.mode.sdkConfig().Serializer, r.mode.queues()
 	checker, err := replay.NewChecker(ctx, config)
 	return replay.Survey{Checker: checker, Journal: r.journal, AcceptDoubts: r.settings.Replay.AcceptDoubts}, err

@@ -50,7 +50,7 @@ func TestAReplayOnASharedEarlyPoolNeitherWritesNorSetsUpItsDataSource(t *testing
 		status, report := make(chan int, 1), &log{}
 		a, order := sharing(t, d, "2", replaying(status, report, "KESITA_REPLAY=check"))
 		_, err := a.pool.Exec(t.Context(), `insert into note default values`)
-		require.NoError(t, err)
+		require.ErrorContains(t, err, "only runs the replay check")
 		dbos.RegisterWorkflow(a.sdk, order, dbos.WithWorkflowName("order"))
 		go func() { _ = dbos.Launch(a.sdk) }()
 		require.Zero(t, <-status, report.text())

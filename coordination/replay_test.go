@@ -89,6 +89,7 @@ func (d *deployment) begin(t *testing.T) *plainApp {
 			d.o.AwaitStatus(t, "DELAYED", c.name)
 		}
 	}
+	d.o.Await(t, "0", `select count(*) from dbos.workflow_status where name like '%-quote' and status <> 'SUCCESS'`)
 	return a
 }
 
@@ -166,7 +167,7 @@ func TestTheReplayCheckJudgesEachChangeBesideARunningWorker(t *testing.T) {
 
 	same := d.replay(t, "v-1", before, "KESITA_REPLAY=check")
 	for _, c := range d.changes {
-		if word, line := same.line(c.name); !slices.Contains([]string{"anonymous", "reads-outside", "message-ignored", "field-behind-lock"}, c.name) {
+		if word, line := same.line(c.name); !slices.Contains([]string{"reads-outside", "message-ignored"}, c.name) {
 			assert.Equal(t, "fits", word, line)
 		}
 	}
@@ -276,7 +277,7 @@ func TestAWorkflowWhoseHistoryHasGrownSinceTheCheckIsNotMoved(t *testing.T) {
 
 func TestNewWorkersMoveWhatFitsOnceItsVersionHasNoWorkerLeft(t *testing.T) {
 	t.Parallel()
-	d, old := deploy(t, pick("unchanged", "appended", "renamed", "field", "own-unchanged", "own-renamed"))
+	d, old := deploy(t, pick("unchanged", "anonymous", "appended", "renamed", "field", "own-unchanged", "own-renamed"))
 	next := d.launch(t, "v-2", after, coordination.WithMoveWorkflows())
 	scans := d.o.Text(t, `select (now() + interval '2.5 s')::text`)
 	d.o.Await(t, "true", `select now() > $1::timestamptz`, scans)
@@ -285,7 +286,7 @@ func TestNewWorkersMoveWhatFitsOnceItsVersionHasNoWorkerLeft(t *testing.T) {
 	require.NoError(t, dbos.Shutdown(old.sdk, time.Minute))
 	harness.Await(t, "the others are reported", func() bool { return next.log.count(event.Recovery, event.WorkflowNotMoved) == 3 })
 	d.wake(t, next)
-	for _, id := range []string{"unchanged", "appended", "own-unchanged"} {
+	for _, id := range []string{"unchanged", "anonymous", "appended", "own-unchanged"} {
 		d.o.AwaitStatus(t, "SUCCESS", id)
 	}
 	for _, id := range []string{"renamed", "field", "own-renamed"} {
@@ -337,7 +338,9 @@ func TestTheGateRefusesWorkThatWouldHaveNoWorker(t *testing.T) {
 
 func TestTheStartUpOfAReplayCheckWritesNothing(t *testing.T) {
 	t.Parallel()
-	d, _ := deploy(t, pick("appended"))
+	d, old := deploy(t, pick("appended"))
+	_, err := old.pool.Exec(t.Context(), `insert into shop.orders (id) values ('present')`)
+	require.NoError(t, err)
 	was := d.o.Text(t, digest)
 	status, report := make(chan int, 1), &log{}
 	a := d.open(t, "v-2", after, replaying(status, report, "KESITA_REPLAY=check"))
@@ -348,20 +351,10 @@ func TestTheStartUpOfAReplayCheckWritesNothing(t *testing.T) {
 	require.NoError(t, dbos.ApplySchedules(a.sdk, []dbos.ScheduleSpec{{ScheduleName: "nightly", WorkflowName: "leaf", Schedule: "0 0 0 * * *"}}))
 	_, err = dbos.NewDataSource(a.sdk, a.pool, dbos.WithDataSourceSchema("shop"))
 	require.NoError(t, err)
-	skipped := a.log.count(event.Startup, event.WriteSkipped)
-	for _, statement := range []string{`create table if not exists shop.orders (id text)`, `insert into shop.orders (id) values ('seed')`} {
-		_, err = a.pool.Exec(t.Context(), statement)
-		require.NoError(t, err)
-	}
-	_, err = a.pool.Exec(t.Context(), `insert into shop.orders (id) values ($1)`, "seed")
-	require.NoError(t, err)
-	require.NoError(t, pgx.BeginTxFunc(t.Context(), a.pool, pgx.TxOptions{AccessMode: pgx.ReadWrite}, func(tx pgx.Tx) error {
-		_, err := tx.Exec(t.Context(), `insert into shop.orders (id) values ('seed')`)
-		return err
-	}))
-	require.Equal(t, skipped+4, a.log.count(event.Startup, event.WriteSkipped))
-	_, err = a.pool.Exec(t.Context(), `begin read write; select 1; commit`)
-	require.ErrorContains(t, err, "only runs the replay check")
+	require.GreaterOrEqual(t, strings.Count(a.log.text(), "has skipped: queues"), 1)
+	require.Contains(t, a.log.text(), "has skipped: workflow_schedules")
+	t.Run("schema changes and row locks are skipped", func(t *testing.T) { skipsSchemaChanges(t, a) })
+	t.Run("other writes fail", func(t *testing.T) { refusesWrites(t, a) })
 	require.NoError(t, a.pool.AcquireFunc(t.Context(), func(conn *pgxpool.Conn) error {
 		_, err := conn.Exec(t.Context(), `reset all`)
 		readOnly := ""
@@ -378,6 +371,61 @@ func TestTheStartUpOfAReplayCheckWritesNothing(t *testing.T) {
 	require.Zero(t, <-status, report.text())
 	require.Equal(t, was, d.o.Text(t, digest))
 	require.Equal(t, "0", d.o.Text(t, `select count(*) from dbos.workflow_schedules`))
+}
+
+func skipsSchemaChanges(t *testing.T, a *plainApp) {
+	t.Helper()
+	conn, err := a.pool.Acquire(t.Context())
+	require.NoError(t, err)
+	defer conn.Release()
+	for script, skips := range map[string]int{
+		`create table if not exists shop.orders (id text)`:                                                   1,
+		`begin; create table if not exists shop.orders (id text); commit;`:                                   1,
+		"-- it's idempotent;\nBEGIN READ WRITE; /* ; */ ALTER TABLE shop.orders ADD n int; DROP VIEW v; END": 2,
+		`create function f() returns void language plpgsql as $f$ begin delete from t; end $f$; select 1`:    1,
+		`create function f() returns int begin atomic select 1; select 2; end; comment on table t is ';'`:    2,
+		`do $$ begin create type mood as enum ('a'); exception when duplicate_object then null; end $$`:      1,
+		`begin; select from shop.orders o for no key update of o nowait; commit`:                             1,
+		`select 'for update; create table', E'\'; drop'`:                                                     0,
+	} {
+		before := a.log.count(event.Startup, event.WriteSkipped)
+		_, err := conn.Exec(t.Context(), script)
+		require.NoError(t, err, script)
+		require.Equal(t, skips, a.log.count(event.Startup, event.WriteSkipped)-before, script)
+		require.EqualValues(t, 'I', conn.Conn().PgConn().TxStatus(), script)
+	}
+	id := ""
+	require.NoError(t, conn.QueryRow(t.Context(), `select id from shop.orders where id = $1 for update`, "present").Scan(&id))
+	require.Equal(t, "present", id)
+}
+
+func refusesWrites(t *testing.T, a *plainApp) {
+	t.Helper()
+	const insert, cause = `insert into shop.orders (id) values ('seed')`, "only runs the replay check"
+	for _, script := range []string{
+		insert, `update shop.orders set id = 'a'`, `delete from shop.orders`, `select from shop.orders for update skip locked`,
+		`create table if not exists shop.orders (id text); ` + insert, `begin read write; ` + insert + `; commit`,
+		`set transaction_read_only = off; ` + insert, `do $$ begin create table t (); ` + insert + `; end $$`,
+	} {
+		_, err := a.pool.Exec(t.Context(), script)
+		require.ErrorContains(t, err, cause, script)
+	}
+	require.ErrorContains(t, a.pool.QueryRow(t.Context(), insert+` returning id`).Scan(new(string)), cause)
+	_, err := a.pool.CopyFrom(t.Context(), pgx.Identifier{"shop", "orders"}, []string{"id"}, pgx.CopyFromRows([][]any{{"seed"}}))
+	require.ErrorContains(t, err, cause)
+	batch := &pgx.Batch{}
+	batch.Queue(insert)
+	require.ErrorContains(t, a.pool.SendBatch(t.Context(), batch).Close(), cause)
+	require.ErrorIs(t, pgx.BeginTxFunc(t.Context(), a.pool, pgx.TxOptions{AccessMode: pgx.ReadWrite}, func(tx pgx.Tx) error {
+		_, err := tx.Exec(t.Context(), insert)
+		assert.ErrorContains(t, err, cause)
+		return nil
+	}), pgx.ErrTxCommitRollback, "the commit does not succeed either")
+
+	_, err = dbos.Enqueue[string](a.sdk, "plain", "leaf", "")
+	require.ErrorContains(t, err, cause)
+	require.ErrorContains(t, dbos.Send(a.sdk, "appended", "", "go"), cause)
+	require.ErrorContains(t, dbos.CancelWorkflow(a.sdk, "appended"), cause)
 }
 
 func TestAProcessWithoutAVersionIsWarnedUnlessItMovesWork(t *testing.T) {

@@ -3,6 +3,7 @@ package coordination
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/kesita/platform/coordination/event"
+	"github.com/kesita/platform/coordination/internal/closures"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
@@ -28,6 +30,9 @@ func (r *Runtime) declare(ctx context.Context) (queues []string, err error) {
 		return nil, err
 	}
 	if err := r.lease.Announce(ctx, r.host.Names()); err != nil {
+		return nil, err
+	}
+	if err := r.noteClosures(ctx); err != nil {
 		return nil, err
 	}
 	if err := r.journal.AcceptHandovers(ctx); err != nil {
@@ -78,6 +83,17 @@ func (r *Runtime) declareRole(ctx context.Context) error {
 		return err
 	}
 	return r.journal.DeclareRole(ctx, r.settings.Earlier)
+}
+
+// noteClosures records this build's anonymous functions, so that the replay check of a later build can tell
+// whether their numbers have shifted.
+func (r *Runtime) noteClosures(ctx context.Context) error {
+	var functions []string
+	for _, w := range dbos.ListRegisteredWorkflows(r.sdk) {
+		functions = append(functions, w.FQN)
+	}
+	record, _ := json.Marshal(closures.OfApplication(functions)) // names and numbers
+	return r.journal.NoteClosures(ctx, record)
 }
 
 // retention returns how long this worker keeps finished workflows.

@@ -77,7 +77,7 @@ func startupLines() []Line {
 		{Startup, TableUnguarded, slog.LevelWarn, "partitions or tables of an extension lack the guard; the worker starts, and its direct writes to them are not fenced"},
 		{Startup, CannotEndSessions, slog.LevelWarn, "nobody may end the sessions of one of the worker's logins, so its takeover could wait"},
 		{Startup, VersionUnset, slog.LevelWarn, "each build gets a new version, and nothing moves the work of the previous one"},
-		{Startup, WriteSkipped, slog.LevelWarn, "the process only runs the replay check, so a write of its start-up code was left out"},
+		{Startup, WriteSkipped, slog.LevelWarn, "the process only runs the replay check, so a schema change, a registration or a row lock of its start-up code was left out"},
 		{Startup, DatabaseDown, slog.LevelWarn, "the database does not answer; the worker tries again"},
 		{Startup, Abandoned, slog.LevelWarn, "a failed start left its lease to expire"},
 		fatal(Configuration, "the configuration is wrong"),

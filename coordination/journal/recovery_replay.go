@@ -82,6 +82,11 @@ type Snapshot struct {
 	// Wait has the number and the name of the step in which a workflow of package workflow waits.
 	Wait  *Wait
 	Steps map[int]StoredStep
+	// Results are those of the children that have succeeded, unless a dbos.WorkflowHandle has read them.
+	Results []struct {
+		Name, ConfigName      string
+		Output, Serialization *string
+	}
 }
 
 // StoredStep is a checkpoint as the SDK stores it.
@@ -90,6 +95,8 @@ type StoredStep struct {
 	Output, Error, Serialization, Child *string
 	// These are in milliseconds since 1970.
 	StartedAt, CompletedAt int64
+	// Queue is that of the child.
+	Queue string
 }
 
 // Columns returns the checkpoint's row in the SDK's table.
@@ -119,13 +126,45 @@ func (s *Snapshot) Past() Past {
 func (j *Journal) Snapshot(ctx context.Context, workflowID string) (*Snapshot, error) {
 	s := Snapshot{WorkflowID: workflowID}
 	switch err := j.control.QueryRow(ctx, replayQueries.Get("snapshot"), workflowID).Scan(
-		&s.Name, &s.ConfigName, &s.Version, &s.Queue, &s.Stopped, &s.Input, &s.Serialization, &s.User, &s.Role, &s.Mark, &s.Wait, &s.Steps); {
+		&s.Name, &s.ConfigName, &s.Version, &s.Queue, &s.Stopped, &s.Input, &s.Serialization, &s.User, &s.Role, &s.Mark, &s.Wait, &s.Steps, &s.Results); {
 	case errors.Is(err, pgx.ErrNoRows):
 		return nil, nil //nolint:nilnil // documented
 	case err != nil:
 		return nil, fmt.Errorf("read %s: %w", workflowID, err)
 	}
 	return &s, nil
+}
+
+// NoteClosures records a description of the anonymous functions of this executor's build.
+func (j *Journal) NoteClosures(ctx context.Context, record []byte) error {
+	if _, err := j.control.Exec(ctx, replayQueries.Get("note_closures"), j.executor, record); err != nil {
+		return fmt.Errorf("record the anonymous functions: %w", err)
+	}
+	return nil
+}
+
+// RecordedWorker is an executor that has called NoteClosures. Its times are in milliseconds since 1970.
+type RecordedWorker struct {
+	Digest      string
+	From, Until int64
+}
+
+// RecordedWorkers returns those of a version, in the order of their starts.
+func (j *Journal) RecordedWorkers(ctx context.Context, version string) ([]RecordedWorker, error) {
+	rows, _ := j.control.Query(ctx, replayQueries.Get("recorded_workers"), version)
+	workers, err := pgx.CollectRows(rows, pgx.RowToStructByPos[RecordedWorker])
+	if err != nil {
+		return nil, fmt.Errorf("list the workers of a version: %w", err)
+	}
+	return workers, nil
+}
+
+// Closures returns the record that has a RecordedWorker.Digest.
+func (j *Journal) Closures(ctx context.Context, digest string) (record []byte, err error) {
+	if err := j.control.QueryRow(ctx, replayQueries.Get("closures"), digest).Scan(&record); err != nil {
+		return nil, fmt.Errorf("read the anonymous functions of a build: %w", err)
+	}
+	return record, nil
 }
 
 // VersionMove is the outcome of MoveToVersion.

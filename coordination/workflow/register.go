@@ -70,7 +70,7 @@ func Register[P, R any](rt Registrar, name string, fn func(ctx Context, in P) (R
 			return nil, fmt.Errorf("read workflow id: %w", err)
 		}
 		if checking := replay.From(ctx); checking != nil {
-			return nil, h.check(ctx, checking, &run{Run: Run{WorkflowID: id}, name: name}, body, in)
+			return *new(R), h.check(ctx, checking, &run{Run: Run{WorkflowID: id}, name: name}, body, in)
 		}
 		r, leave := h.enter(id)
 		defer leave()
@@ -136,6 +136,9 @@ func bodyOf[P, R any](fn func(Context, P) (R, error)) body {
 				return nil, nil // there is no history to compare with
 			}
 			out, err := fn(r.sdk, in)
+			if r.checking != nil {
+				r.checking.Returned(err)
+			}
 			r.checkEnd(err)
 			if err != nil {
 				return nil, withReplacement(bounded(err))

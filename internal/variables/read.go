@@ -60,7 +60,7 @@ type Replay struct {
 	Mode Mode
 	// Kept are the versions that keep their own workers. Their workflows are neither checked nor moved.
 	Kept         []string
-	AcceptDoubts bool
+	AcceptDoubts Doubts
 	// Summary is the path of a file for the end of the report. With VerdictInSummary, its first line is the
 	// verdict, and the process exits with 0 whatever that is.
 	Summary          string
@@ -79,7 +79,7 @@ func ReadWorker(environ []string) (Worker, []error) {
 		Earlier:      r.flag(EarlierVersion),
 		Replay: Replay{
 			Mode:             Mode(r.oneOf(ReplayMode, string(Check), string(Gate), string(Move))),
-			AcceptDoubts:     r.oneOf(ReplayDoubtful, "refuse", "accept") == "accept",
+			AcceptDoubts:     r.doubts(ReplayDoubtful),
 			Summary:          Exact(environ, ReplaySummary),
 			VerdictInSummary: r.oneOf(ReplayVerdict, "status", "summary") == "summary",
 			WorkersMove:      r.flag(MoveWorkflows),

@@ -80,8 +80,8 @@ func All() []Variable {
 			About: "runs the replay check in this mode, instead of a worker",
 		},
 		{
-			Name: ReplayDoubtful, Default: "refuse", Accepts: "refuse or accept", ReadBy: replay,
-			About: "with accept, doubtful workflows count as fitting",
+			Name: ReplayDoubtful, Default: "refuse", Accepts: "refuse, accept, or kinds of doubt with commas between them", ReadBy: replay,
+			About: "the doubts with which a workflow still counts as fitting: none, all, or some of " + doubtNames,
 		},
 		{
 			Name: ReplaySummary, Accepts: "a path", ReadBy: replay,

@@ -69,9 +69,17 @@ func TestReadWorker_ReadsEachVariable(t *testing.T) {
 	require.Equal(t, variables.Worker{
 		Installation: "shop/live", DrainTime: new(90 * time.Second), SilenceTime: new(time.Duration(0)), Earlier: true,
 		Replay: variables.Replay{
-			Mode: variables.Gate, Kept: []string{"a", "b"}, AcceptDoubts: true, Summary: "summary.txt", VerdictInSummary: true, WorkersMove: true,
+			Mode: variables.Gate, Kept: []string{"a", "b"}, AcceptDoubts: variables.AllDoubts, Summary: "summary.txt", VerdictInSummary: true, WorkersMove: true,
 		},
 	}, w)
+}
+
+func TestReadWorker_ReadsKindsOfDoubt(t *testing.T) {
+	t.Parallel()
+	w, faults := variables.ReadWorker([]string{"KESITA_REPLAY_DOUBTFUL=unchecked, field,anonymous"})
+	require.Empty(t, faults)
+	require.Equal(t, variables.DoubtAnonymous|variables.DoubtField|variables.DoubtUnchecked, w.Replay.AcceptDoubts)
+	require.Equal(t, "anonymous,field,unchecked", w.Replay.AcceptDoubts.String())
 }
 
 func TestReadWorker_ReportsEachInvalidVariable(t *testing.T) {
@@ -80,6 +88,7 @@ func TestReadWorker_ReportsEachInvalidVariable(t *testing.T) {
 	for entry, want := range map[string]string{
 		"KESITA_INSTALLATION=my shop":   "KESITA_INSTALLATION must consist of",
 		"KESITA_EARLIER_VERSION=yes":    "KESITA_EARLIER_VERSION must be true or false",
+		"KESITA_REPLAY_DOUBTFUL=field,": "KESITA_REPLAY_DOUBTFUL must be refuse, accept, or some of these",
 		"KESITA_REPLAY=chek":            "KESITA_REPLAY must be one of: check, gate, move",
 		"KESITA_REPLAY_VERDICT=summary": "KESITA_REPLAY_VERDICT=summary needs KESITA_REPLAY_SUMMARY",
 	} {

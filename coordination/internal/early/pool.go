@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"slices"
 	"sync"
@@ -16,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/internal/admission"
 	"github.com/kesita/platform/coordination/internal/pgwrite"
 	"github.com/kesita/platform/coordination/internal/replay"
@@ -113,7 +115,7 @@ func (p *Pool) hooked() *pgxpool.Config {
 	config := p.config.Copy()
 	pgwrite.CloseWhenInterrupted(config.ConnConfig)
 	if worker, _ := variables.ReadWorker(os.Environ()); worker.Replay.Mode != "" { // NewContext reports an invalid variable
-		replay.Protect(config.ConnConfig, func() {})
+		replay.Protect(config.ConnConfig, event.New(slog.Default()))
 		lease.AddTracer(config.ConnConfig, replay.Tracer{})
 	}
 	if dburl.LimitHosts(config.ConnConfig) {

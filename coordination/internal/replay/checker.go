@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"regexp"
 	"slices"
 	"sync"
 
@@ -12,26 +11,8 @@ import (
 
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/internal/variables"
 )
-
-// Verdict says whether a history fits the code.
-type Verdict string
-
-// The verdicts.
-const (
-	Fits   Verdict = "fits"
-	Misfit Verdict = "misfit"
-	// Doubtful means that the check cannot tell.
-	Doubtful Verdict = "doubtful"
-	// Elsewhere means that this binary neither knows the workflow nor listens to its queue.
-	Elsewhere Verdict = "skipped"
-)
-
-// Result is a Verdict and, unless that is Fits, its reason. The reason contains no value of the workflow.
-type Result struct {
-	Verdict Verdict
-	Reason  string
-}
 
 // Config is what a Checker needs.
 type Config struct {
@@ -43,11 +24,11 @@ type Config struct {
 	// Managed reports whether a workflow belongs to package workflow, which checks its types itself.
 	Managed func(name, configName string) bool
 	// Exited is nil on a worker. In a process that only checks, it stays open until the process should have
-	// exited. The stopped goroutines wait for it, so their deferred calls do not run. Only in such a process
-	// may a probe let the code see an error.
-	Exited <-chan struct{}
-	// NoProbes leaves out the replays that can only lead to a doubt.
-	NoProbes bool
+	// exited. The stopped goroutines wait for it; see Run.hold.
+	Exited  <-chan struct{}
+	Journal *journal.Journal
+	// Accepted saves the replays that can only lead to these doubts.
+	Accepted variables.Doubts
 }
 
 // Checker replays workflows against the code that is registered with one SDK context. It is safe for
@@ -55,8 +36,11 @@ type Config struct {
 type Checker struct {
 	config    Config
 	workflows map[string]*registered
-	// rejections has the answer of each probe, by its question.
-	rejections sync.Map
+	// answers has the outcome of each probe and lookup, by its question; see remember.
+	answers sync.Map
+	// unwinding ends, through unwind, when the stopped replays may end.
+	unwinding context.Context
+	unwind    context.CancelFunc
 }
 
 // registered is a workflow's code.
@@ -70,6 +54,13 @@ type registered struct {
 // SDK that a replay runs no step and notices a misfit.
 func NewChecker(ctx context.Context, config Config) (*Checker, error) {
 	c := &Checker{config: config, workflows: map[string]*registered{}}
+	c.unwinding, c.unwind = context.WithCancel(context.Background())
+	go func() {
+		if config.Exited != nil {
+			<-config.Exited
+		}
+		c.unwind()
+	}()
 	undocumented.AssumeDataSources(config.SDK)
 	for _, w := range dbos.ListRegisteredWorkflows(config.SDK) {
 		entry, err := undocumented.EntryOf(w)
@@ -87,9 +78,6 @@ func NewChecker(ctx context.Context, config Config) (*Checker, error) {
 	return c, nil
 }
 
-// closure matches the names that the compiler gives to anonymous functions.
-var closure = regexp.MustCompile(`\.func\d+(\.\d+)*$`)
-
 // Check replays one workflow. An error means that ctx has ended, or that the SDK is not supported.
 func (c *Checker) Check(ctx context.Context, s *journal.Snapshot) (Result, error) {
 	w := c.workflows[journal.SDKName(s.Name, s.ConfigName)]
@@ -97,11 +85,11 @@ func (c *Checker) Check(ctx context.Context, s *journal.Snapshot) (Result, error
 	serves := len(queues) == 0 || s.Queue == "" || s.Queue == journal.InternalQueue || slices.Contains(queues, s.Queue)
 	switch {
 	case w == nil && !serves:
-		return Result{Elsewhere, unserved}, nil
+		return Result{Verdict: Elsewhere, Reason: unserved}, nil
 	case w == nil:
-		return Result{Misfit, "no workflow is registered as " + quote(s.Name)}, nil
+		return misfit("no workflow is registered as %s", quote(s.Name)), nil
 	case !serves && s.Version != "" && s.Version != dbos.GetApplicationVersion(c.config.SDK):
-		return Result{Misfit, unserved}, nil
+		return misfit("%s", unserved), nil
 	}
 	input, checked := c.checkInput(ctx, w, s)
 	if input.Verdict == Misfit || checked && len(s.Steps) == 0 {
@@ -111,36 +99,51 @@ func (c *Checker) Check(ctx context.Context, s *journal.Snapshot) (Result, error
 	if err != nil {
 		return Result{}, err
 	}
-	if result := run.result(); result.Verdict != Fits || input.Verdict == Doubtful {
-		return cmp.Or(notFitting(result), input), nil
-	}
-	for _, step := range slices.Sorted(maps.Keys(run.sites)) {
-		if closure.MatchString(run.nameAt(step)) {
-			return Result{Doubtful, run.describe(step) + " is an anonymous function, whose number another one may have taken; name it with dbos.WithStepName"}, nil
+	result := input.and(run.result())
+	for _, check := range []func(context.Context, *registered, *Run) (Result, error){c.checkAnonymous, c.checkFields, c.checkChildren} {
+		if result.Verdict == Misfit {
+			break
 		}
+		found, err := check(ctx, w, run)
+		if err != nil {
+			return Result{}, err
+		}
+		result = result.and(found)
 	}
-	if c.config.NoProbes {
-		return Result{Verdict: Fits}, nil
-	}
-	return c.checkFields(ctx, w, run)
+	return result, nil
 }
 
-func notFitting(result Result) Result {
-	if result.Verdict == Fits {
-		return Result{}
+// remember returns the first answer to a question that ask has been sure of.
+func remember[Q comparable, A any](c *Checker, question Q, ask func() (answer A, sure bool)) A {
+	type memo struct {
+		mu     sync.Mutex
+		sure   bool
+		answer A
 	}
-	return result
+	stored, _ := c.answers.LoadOrStore(question, &memo{})
+	m, _ := stored.(*memo)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.sure {
+		m.answer, m.sure = ask()
+	}
+	return m.answer
+}
+
+// replayWith replays again with one checkpoint changed.
+func (c *Checker) replayWith(ctx context.Context, w *registered, baseline *Run, step int, change func(*journal.StoredStep)) (*Run, error) {
+	changed := *baseline.snapshot
+	changed.Steps = maps.Clone(changed.Steps)
+	checkpoint := changed.Steps[step]
+	change(&checkpoint)
+	changed.Steps[step] = checkpoint
+	return c.replay(ctx, w, &changed)
 }
 
 // replay returns a Run that is over.
 func (c *Checker) replay(ctx context.Context, w *registered, s *journal.Snapshot) (*Run, error) {
-	released := c.config.Exited
-	if released == nil {
-		own := make(chan struct{})
-		defer close(own)
-		released = own
-	}
-	r := newRun(s, released)
+	r := newRun(s)
+	defer context.AfterFunc(c.unwinding, r.release)
 	sdk, err := c.enter(r)
 	if err != nil {
 		return nil, err
@@ -149,7 +152,7 @@ func (c *Checker) replay(ctx context.Context, w *registered, s *journal.Snapshot
 		_, err := w.entry(sdk, s.Input, s.Serialization)
 		return err
 	})
-	r.await(ctx)
+	r.await(ctx, c.unwinding, c.unwind)
 	return r, ctx.Err()
 }
 

@@ -6,6 +6,7 @@
 // SDK then reports the name that the code asked for, and the goroutine is stopped before the call returns.
 //
 // Checker is the entry point. A Run is one replay. The probes in fields.go and input.go replay again with
-// a changed value, to find out what the code's types would silently ignore. Protect makes a pool safe for
-// a process that only checks, and Report writes what people and the Terraform modules read.
+// a changed value, to find out what the code's types would silently ignore. anonymous.go and children.go
+// check what a replay does not show. Protect makes a pool safe for a process that only checks, and Report
+// writes what people and the Terraform modules read.
 package replay

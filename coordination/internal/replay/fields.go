@@ -4,21 +4,27 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/kesita/platform/coordination/internal/undocumented"
+	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/internal/variables"
 )
 
 // The SDK decodes a recorded value into a type that Kesita cannot see, and drops the keys that the type
 // lacks. A probe finds those keys: it replaces one value with poison, and replays. If the code notices, its
 // type has that key. The answer depends only on the type, so it is kept for each place in the code.
 //
+// A field that takes any value, such as a json.RawMessage, looks as if it were missing. So before a doubt is
+// raised, the code is given the decoding error. If it returns that error, the type is known.
+//
 // When a step's result does not decode, the replay is stopped at once. For a message, an event or a child's
 // result the SDK gives no sign, and the code gets the error. Only the way in which the replay then ends
-// shows that it noticed, so these are probed only in a process that does nothing else.
+// shows that it noticed.
 
 // novelKey is a key that no struct has. It is a number, so that every map fails on its value or on itself.
 const novelKey = "2718281828"
@@ -43,41 +49,107 @@ type question struct {
 	step, path string
 }
 
-// checkFields returns a doubt if the code would silently ignore a part of a recorded value.
-func (c *Checker) checkFields(ctx context.Context, w *registered, baseline *Run) (Result, error) {
+// typeAt asks for the type into which a checkpoint is decoded.
+type typeAt question
+
+// checkFields returns a doubt for each place at which the code would silently ignore a part of a recorded value.
+func (c *Checker) checkFields(ctx context.Context, w *registered, baseline *Run) (result Result, err error) {
+	if c.config.Accepted.Has(variables.DoubtField | variables.DoubtUnchecked) {
+		return Result{}, nil
+	}
+	reported := map[question]bool{}
 	for _, step := range slices.Sorted(maps.Keys(baseline.sites)) {
-		stored := baseline.snapshot.Steps[step]
+		p, stored := &prober{checker: c, workflow: w, baseline: baseline, step: step}, baseline.snapshot.Steps[step]
 		silent := isAwaited(stored.Name)
 		ofSDK := strings.HasPrefix(stored.Name, undocumented.StepPrefix) && stored.Name != undocumented.SelectStep
 		text, isJSON := jsonOf(stored.Output, stored.Serialization)
-		if !isJSON || stored.Error != nil || ofSDK && (!silent || c.config.Exited == nil) || !silent && !bytes.ContainsRune(text, '{') {
+		if !isJSON || stored.Error != nil || ofSDK && (!silent || c.config.Exited == nil) || !silent && !bytes.ContainsRune(text, '{') || reported[p.question("")] {
 			continue
 		}
-		p := &prober{checker: c, workflow: w, baseline: baseline, step: step}
-		decoder := json.NewDecoder(bytes.NewReader(text))
-		decoder.UseNumber()
-		if decoder.Decode(&p.value) != nil || p.value == nil {
+		if p.value = decoded(text); p.value == nil {
 			continue
 		}
-		if doubt := p.examine(ctx, silent); doubt != "" || p.err != nil {
-			return Result{Doubtful, doubt}, p.err
+		found := p.examine(ctx, text, silent)
+		if p.err != nil {
+			return Result{}, p.err
 		}
+		result, reported[p.question("")] = result.and(found), found.Doubts != 0
 	}
-	return Result{Verdict: Fits}, nil
+	return result, nil
 }
 
-// examine returns the reason for a doubt, or "". The reason names no key, because the keys of a map are data.
-func (p *prober) examine(ctx context.Context, silent bool) string {
+func decoded(text []byte) (value any) {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	_ = decoder.Decode(&value) // invalid text has no value
+	return value
+}
+
+func (p *prober) question(path string) question {
+	return question{p.workflow, p.baseline.sites[p.step], p.baseline.nameAt(p.step), path}
+}
+
+// examine returns a doubt, or nothing. The reason names no key, because the keys of a map are data.
+func (p *prober) examine(ctx context.Context, text []byte, silent bool) Result {
 	value, what := p.value, p.baseline.describe(p.step)
+	// An opaque type, such as json.RawMessage, keeps everything. It refuses only what is no JSON.
 	switch opaque := !p.rejects(ctx, "", func(poison any) { p.value = poison }, func() { p.value = value }); {
-	case opaque && silent:
-		return "the code goes on in the same way if the value of " + what + " does not decode, so a changed type would go unnoticed"
-	case !opaque && p.ignores(ctx, "", value): // an opaque type, such as json.RawMessage, keeps everything
-		return "the code's type for " + what + " lacks a recorded field, which may have been renamed"
+	case opaque && silent && !p.ask("syntax", func() bool { return p.notices(ctx, []byte("?")) }):
+		return doubt(variables.DoubtUnchecked, "the code goes on in the same way if the value of %s does not decode, so a changed type would go unnoticed", what)
+	case !opaque && p.ignores(ctx, "", value) && !keeps(p.revealType(ctx), text):
+		return doubt(variables.DoubtField, "the code's type for %s lacks a recorded field, which may have been renamed", what)
 	case p.stalled:
-		return "the code stands still when it is replayed again, so its type for " + what + " cannot be examined"
+		return doubt(variables.DoubtStalled, "the code stands still when it is replayed again, so its type for %s cannot be examined", what)
 	}
-	return ""
+	return Result{}
+}
+
+// revealType returns the type into which the SDK decodes the checkpoint, or nil if the code does not pass on the error.
+func (p *prober) revealType(ctx context.Context) reflect.Type {
+	return remember(p.checker, typeAt(p.question("")), func() (reflect.Type, bool) {
+		r := p.replay(ctx, []byte(poison))
+		if r == nil {
+			return nil, false
+		}
+		err := r.finish()
+		switch refusal, found := errors.AsType[*json.UnmarshalTypeError](err); {
+		case !found || refusal.Field != "":
+			return nil, true
+		case !undocumented.IsDecodingError(err): // the code has decoded a raw value by itself
+			return reflect.TypeFor[json.RawMessage](), true
+		default:
+			return refusal.Type, true
+		}
+	})
+}
+
+// keeps reports whether a value still has its fields after it was decoded into t and encoded again. t may be nil.
+func keeps(t reflect.Type, text []byte) bool {
+	if t == nil {
+		return false
+	}
+	value := reflect.New(t).Interface()
+	if json.Unmarshal(text, value) != nil {
+		return false
+	}
+	again, err := json.Marshal(value)
+	return err == nil && !loses(decoded(bytes.ToLower(text)), decoded(bytes.ToLower(again))) // keys match in any case
+}
+
+func loses(before, after any) bool {
+	switch before := before.(type) {
+	case []any:
+		list, _ := after.([]any)
+		return !slices.EqualFunc(before, list, func(was, is any) bool { return !loses(was, is) })
+	case map[string]any:
+		fields, _ := after.(map[string]any)
+		for key, was := range before {
+			if is, has := fields[key]; !isEmpty(was) && (!has || loses(was, is)) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // ignores reports whether the code's type lacks a field at or below node. In a path, a star stands for every
@@ -122,45 +194,37 @@ func isEmpty(value any) bool {
 // rejects reports whether the code notices a poison that spoil puts into the value. The second poison is for
 // the types that take any number, such as decimals.
 func (p *prober) rejects(ctx context.Context, path string, spoil func(poison any), restore func()) bool {
-	key := question{p.workflow, p.baseline.sites[p.step], p.baseline.nameAt(p.step), path}
-	stored, _ := p.checker.rejections.LoadOrStore(key, &answer{})
-	a, _ := stored.(*answer)
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.known || p.err != nil || p.stalled {
-		return a.rejects || !a.known
-	}
-	a.rejects = slices.ContainsFunc([]any{json.Number(poison), []any{json.Number(poison)}}, func(poison any) bool {
-		spoil(poison)
-		text, _ := json.Marshal(p.value) // it was decoded from JSON
-		restore()
-		return p.notices(ctx, text)
+	return p.ask(path, func() bool {
+		return slices.ContainsFunc([]any{json.Number(poison), []any{json.Number(poison)}}, func(poison any) bool {
+			spoil(poison)
+			text, _ := json.Marshal(p.value) // it was decoded from JSON
+			restore()
+			return p.notices(ctx, text)
+		})
 	})
-	a.known = p.err == nil && !p.stalled
-	return a.rejects
 }
 
-// notices replays with another value in the checkpoint, and reports whether that makes a difference.
+// ask returns the remembered answer of a probe. Without an answer it returns true, which raises no doubt of its own.
+func (p *prober) ask(path string, probe func() bool) bool {
+	return remember(p.checker, p.question(path), func() (answer, sure bool) {
+		answer = p.err != nil || p.stalled || probe()
+		return answer, p.err == nil && !p.stalled
+	})
+}
+
+// replay replays with another value in the checkpoint. After an error it returns nil.
+func (p *prober) replay(ctx context.Context, text []byte) (r *Run) {
+	r, p.err = p.checker.replayWith(ctx, p.workflow, p.baseline, p.step, func(s *journal.StoredStep) { s.Output = storedAs(text, s.Serialization) })
+	return r
+}
+
+// notices reports whether another value in the checkpoint makes a difference.
 func (p *prober) notices(ctx context.Context, text []byte) bool {
-	spoiled := *p.baseline.snapshot
-	spoiled.Steps = maps.Clone(spoiled.Steps)
-	checkpoint := spoiled.Steps[p.step]
-	checkpoint.Output = storedAs(text, checkpoint.Serialization)
-	spoiled.Steps[p.step] = checkpoint
-	r, err := p.checker.replay(ctx, p.workflow, &spoiled)
-	if err != nil {
-		p.err = err
+	r := p.replay(ctx, text)
+	if p.err != nil {
 		return true
 	}
-	if !r.halted && r.result().Verdict == Doubtful { // for example behind a lock that an earlier replay holds
-		p.stalled = true
-		return true
-	}
-	return r.result().Verdict != Fits || r.end != p.baseline.end || r.beyond != p.baseline.beyond
-}
-
-// answer is the outcome of a probe. mu is held while the probe runs.
-type answer struct {
-	mu             sync.Mutex
-	known, rejects bool
+	result, usual := r.result(), p.baseline.result()
+	p.stalled = !r.halted && result != usual && result.Doubts.Has(variables.DoubtStalled)
+	return result != usual || r.end != p.baseline.end || r.beyond != p.baseline.beyond
 }

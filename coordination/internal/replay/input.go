@@ -17,6 +17,7 @@ import (
 	"github.com/kesita/platform/coordination/internal/codec"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/internal/variables"
 )
 
 // poison is valid JSON that encoding/json decodes into no ordinary type, not even into an interface: it is
@@ -99,7 +100,7 @@ func (c *Checker) checkInput(ctx context.Context, w *registered, s *journal.Snap
 	if custom := c.config.Serializer; custom != nil && custom.Name() == s.Serialization {
 		value, err := custom.Decode(s.Input)
 		if err != nil || value != nil && w.input.name != "" && fmt.Sprintf("%T", value) != w.input.name {
-			return Result{Misfit, "the input no longer decodes into " + cmp.Or(w.input.name, "the code's type")}, true
+			return misfit("the input no longer decodes into %s", cmp.Or(w.input.name, "the code's type")), true
 		}
 		return fits, true
 	}
@@ -112,9 +113,9 @@ func (c *Checker) checkInput(ctx context.Context, w *registered, s *journal.Snap
 	}
 	err := codec.DecodeAs(text, t)
 	if renamed, is := errors.AsType[*codec.RenameError](err); is {
-		return Result{Doubtful, fmt.Sprintf("in the input, %v", renamed)}, true
+		return doubt(variables.DoubtField, "in the input, %v", renamed), true
 	} else if err != nil {
-		return Result{Misfit, "the input no longer decodes into " + w.input.name}, true
+		return misfit("the input no longer decodes into %s", w.input.name), true
 	}
 	return fits, true
 }

@@ -11,13 +11,15 @@ import (
 	"github.com/kesita/platform/coordination/journal"
 )
 
-// selfTest replays code that ignores its errors against three histories. Each must get its verdict, and
-// the code must get no further than its first call.
+// selfTest replays one step against three histories. Each must get its verdict, and
+// the step must neither run nor return during the replay.
 func (c *Checker) selfTest(ctx context.Context) error {
 	var escaped atomic.Bool
 	w := &registered{entry: func(ctx dbos.Context, _ any, _ string) (any, error) {
-		_, _ = dbos.RunAsStep(ctx, func(context.Context) (int, error) { escaped.Store(true); return 0, nil }, dbos.WithStepName("a"))
-		escaped.Store(true)
+		_, err := dbos.RunAsStep(ctx, func(context.Context) (int, error) { escaped.Store(true); return 0, nil }, dbos.WithStepName("a"))
+		if err == nil || !From(ctx).isOver() {
+			escaped.Store(true)
+		}
 		return nil, nil
 	}}
 	for _, test := range []struct {
@@ -25,8 +27,8 @@ func (c *Checker) selfTest(ctx context.Context) error {
 		want  Result
 	}{
 		{nil, Result{Verdict: Fits}},
-		{map[int]journal.StoredStep{0: {Name: "b"}}, Result{Misfit, difference(0, "b", "a")}},
-		{map[int]journal.StoredStep{0: {Name: "a", Output: new("?")}}, Result{Misfit, `the result of step 0 ("a") no longer decodes into the code's type`}},
+		{map[int]journal.StoredStep{0: {Name: "b"}}, misfit("%s", difference(0, "b", "a"))},
+		{map[int]journal.StoredStep{0: {Name: "a", Output: new("?")}}, misfit(`the result of step 0 ("a") no longer decodes into the code's type`)},
 	} {
 		r, err := c.replay(ctx, w, &journal.Snapshot{WorkflowID: "self-test", Steps: test.steps})
 		if err != nil {

@@ -5,18 +5,18 @@ import (
 	"context"
 	_ "embed" // the SQL
 	"encoding/binary"
-	"errors"
 	"io"
-	"regexp"
+	"log/slog"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/internal/runfence"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/sqlfile"
-	"github.com/kesita/platform/internal/startup"
 )
 
 //go:embed queries.sql
@@ -25,16 +25,10 @@ var queries sqlfile.Queries
 // protectedKey marks a connection that Protect has made read-only.
 const protectedKey = "kesita.protected"
 
-var (
-	asksToWrite  = regexp.MustCompile(`(?is)^\s*((begin|start)\b[^;]*\bread\s+write\b[^;]*;\s*\S|set\b[^;]*\b(read\s+write|transaction_read_only)\b)`)
-	errReadWrite = errors.New("this process only runs the replay check, so it begins no transaction that may write")
-)
-
 // Protect makes the sessions of a process that only replays read-only. The application's start-up code
-// runs in such a process too, and often repeats a harmless write, such as CREATE TABLE IF NOT EXISTS. So a
-// write does not fail: the server refuses it, and the caller is told that it changed no row. skipped is called
-// for each of those. The pool also needs a Tracer, which does away with transactions.
-func Protect(config *pgx.ConnConfig, skipped func()) {
+// runs in such a process too. Its schema changes are left out and logged; see withoutSchemaChanges. The server
+// refuses every other write, and the error is made to name the check. The pool also needs a Tracer.
+func Protect(config *pgx.ConnConfig, log *event.Log) {
 	next, build := config.AfterConnect, config.BuildFrontend
 	config.AfterConnect = func(ctx context.Context, conn *pgconn.PgConn) error {
 		if next != nil {
@@ -46,52 +40,73 @@ func Protect(config *pgx.ConnConfig, skipped func()) {
 		return conn.Exec(ctx, queries.Get("read_only")).Close()
 	}
 	config.BuildFrontend = func(r io.Reader, w io.Writer) *pgproto3.Frontend {
-		return build(&skipper{server: r, skipped: skipped}, w)
+		return build(&explainer{server: r}, skipper{w, log})
 	}
 }
 
-// skipper passes on the server's messages, but turns the refusal of a write outside a transaction into the
-// completion of a command.
-type skipper struct {
-	server  io.Reader
-	skipped func()
-	// partial is the message that is being received. A deadline may interrupt that at any point.
-	partial bytes.Buffer
-	// complete is what the next calls of Read return.
-	complete bytes.Buffer
-	idle     bool
+// LogSkip logs that something was left out of the start-up of a check.
+func LogSkip(log *event.Log, what string) {
+	log.Warn(context.Background(), event.Startup, event.WriteSkipped, slog.String("fault", "the replay check has skipped: "+what))
 }
 
 const headerSize = 5 // the type, and a length that includes its own four bytes
 
+// skipper rewrites the statements that a client sends. pgx writes only whole messages.
+type skipper struct {
+	server io.Writer
+	log    *event.Log
+}
+
+// Write implements io.Writer.
+func (s skipper) Write(p []byte) (int, error) {
+	sent := slices.Clone(p)
+	for rest := sent; len(rest) > headerSize && rest[0] != 0; { // the first message of a connection has no type
+		size := min(1+int(binary.BigEndian.Uint32(rest[1:])), len(rest))
+		if field, isSQL := map[byte]int{'Q': 0, 'P': 1}[rest[0]]; isSQL {
+			withoutSchemaChanges(bytes.SplitN(rest[headerSize:size], []byte{0}, 3)[field], func(what string) { LogSkip(s.log, what) })
+		}
+		rest = rest[size:]
+	}
+	return s.server.Write(sent)
+}
+
+// Unwrap lets package pgwrite find the connection.
+func (s skipper) Unwrap() io.Writer { return s.server }
+
+// explainer passes on the server's messages, and adds the cause to the refusal of a write.
+type explainer struct {
+	server io.Reader
+	// partial is the message that is being received. A deadline may interrupt that at any point.
+	partial bytes.Buffer
+	// complete is what the next calls of Read return.
+	complete bytes.Buffer
+}
+
 // Read implements io.Reader.
-func (s *skipper) Read(p []byte) (int, error) {
-	for s.complete.Len() == 0 {
-		missing := headerSize - s.partial.Len()
+func (e *explainer) Read(p []byte) (int, error) {
+	for e.complete.Len() == 0 {
+		missing := headerSize - e.partial.Len()
 		if missing <= 0 {
-			missing = 1 + int(binary.BigEndian.Uint32(s.partial.Bytes()[1:])) - s.partial.Len()
+			missing = 1 + int(binary.BigEndian.Uint32(e.partial.Bytes()[1:])) - e.partial.Len()
 		}
 		if missing <= 0 {
-			s.pass(s.partial.Bytes())
-			s.partial.Reset()
-		} else if _, err := io.CopyN(&s.partial, s.server, int64(missing)); err != nil {
+			e.complete.Write(explained(e.partial.Bytes()))
+			e.partial.Reset()
+		} else if _, err := io.CopyN(&e.partial, e.server, int64(missing)); err != nil {
 			return 0, err
 		}
 	}
-	return s.complete.Read(p)
+	return e.complete.Read(p)
 }
 
-func (s *skipper) pass(message []byte) {
-	const readOnly, needsTransaction = "25006", "25P01"
+func explained(message []byte) []byte {
+	const readOnly = "25006"
 	var refusal pgproto3.ErrorResponse
-	switch body := message[headerSize:]; {
-	case message[0] == 'Z':
-		s.idle = string(body) == "I"
-	case message[0] == 'E' && s.idle && refusal.Decode(body) == nil && (refusal.Code == readOnly || refusal.Code == needsTransaction):
-		s.skipped()
-		message, _ = (&pgproto3.CommandComplete{CommandTag: []byte("SKIPPED 0")}).Encode(nil) // it is too short to fail
+	if message[0] == 'E' && refusal.Decode(message[headerSize:]) == nil && refusal.Code == readOnly {
+		refusal.Message = "this process only runs the replay check (KESITA_REPLAY), so it writes nothing: " + refusal.Message
+		message, _ = refusal.Encode(nil) // it is too short to fail
 	}
-	s.complete.Write(message)
+	return message
 }
 
 // Tracer is for the application's pools. It keeps the SDK from setting up a data source, refuses any other
@@ -104,13 +119,9 @@ type Tracer struct {
 
 // TraceQueryStart implements pgx.QueryTracer.
 func (t Tracer) TraceQueryStart(ctx context.Context, conn *pgx.Conn, q pgx.TraceQueryStartData) context.Context {
-	if session := conn.PgConn(); session.CustomData()[protectedKey] == true {
-		if session.ParameterStatus("default_transaction_read_only") == "off" && session.Exec(ctx, queries.Get("read_only")).Close() != nil { // after RESET ALL
-			return runfence.Refuse(ctx)
-		}
-		if asksToWrite.MatchString(q.SQL) {
-			return startup.Refuse(ctx, errReadWrite)
-		}
+	if session := conn.PgConn(); session.CustomData()[protectedKey] == true && session.ParameterStatus("default_transaction_read_only") == "off" &&
+		session.Exec(ctx, queries.Get("read_only")).Close() != nil { // after RESET ALL
+		return runfence.Refuse(ctx)
 	}
 	if t.OnlySDK && undocumented.IsRead(q.SQL) || !t.OnlySDK && undocumented.CalledBySDK() {
 		undocumented.AssumeCompletionTable(q.SQL, q.Args)
@@ -120,12 +131,5 @@ func (t Tracer) TraceQueryStart(ctx context.Context, conn *pgx.Conn, q pgx.Trace
 	return ctx
 }
 
-// TraceQueryEnd implements pgx.QueryTracer. It ends each transaction of a protected session as soon as it has
-// begun, so that its writes are skipped like any others, even if it was declared READ WRITE.
-func (Tracer) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, _ pgx.TraceQueryEndData) {
-	if session := conn.PgConn(); session.CustomData()[protectedKey] == true && session.TxStatus() == 'T' {
-		if session.Exec(ctx, queries.Get("rollback")).Close() != nil {
-			_ = session.Close(ctx)
-		}
-	}
-}
+// TraceQueryEnd implements pgx.QueryTracer.
+func (Tracer) TraceQueryEnd(context.Context, *pgx.Conn, pgx.TraceQueryEndData) {}

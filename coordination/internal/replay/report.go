@@ -106,7 +106,13 @@ func (r Report) ending(counts map[string]int, advice map[string]bool) string {
 		text += "For the misfits, change the code so that it fits, or give it a new version and keep workers of the old one until they have ended.\n"
 	}
 	if advice[string(Doubtful)] {
-		text += "If you know that the doubtful workflows fit, set " + variables.ReplayDoubtful + "=accept.\n"
+		kinds := r.Settings.AcceptDoubts
+		for _, f := range r.Findings {
+			if _, _, refused := r.judge(f); refused {
+				kinds |= f.Doubts
+			}
+		}
+		text += "If you know that the doubtful workflows fit, set " + variables.ReplayDoubtful + "=" + kinds.String() + ".\n"
 	}
 	if advice[stranded] {
 		text += "For the stranded workflows, let the new workers move them (" + variables.MoveWorkflows + "=true), or keep workers of their version (" + variables.KeptVersions + ").\n"

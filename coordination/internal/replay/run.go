@@ -7,11 +7,13 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kesita/platform/coordination/internal/runfence"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/internal/variables"
 )
 
 // The names of invented checkpoints. PostgreSQL cannot store them, so no real step has them.
@@ -20,6 +22,8 @@ const (
 	// lastSleep replaces a sleep that ends the history. The code after it has not run yet, and must not
 	// run early.
 	lastSleep = "\x00sleep"
+	// renamed makes the SDK tell the name that the code asks for.
+	renamed = "\x00renamed"
 )
 
 // Run is one replay of one workflow. Its methods may be called from any goroutine of the workflow.
@@ -27,9 +31,13 @@ type Run struct {
 	snapshot *journal.Snapshot
 	// fence is ended from the start, so Kesita's pools and transports refuse every call of the run.
 	fence *runfence.Run
-	// released is closed when the stopped goroutines may end. moved is signalled at each change.
+	// released is closed by release, when the stopped goroutines may end. moved is signalled at each change.
 	released <-chan struct{}
+	release  func()
 	moved    chan struct{}
+	// returned gets the error of the workflow's function, and holds counts the calls of hold.
+	returned chan error
+	holds    atomic.Int64
 
 	// mu guards the fields below, which no longer change once over is set.
 	mu   sync.Mutex
@@ -45,8 +53,9 @@ type Run struct {
 	end              string
 	// beyond is the lowest step that the code has reached and that has no checkpoint, or -1.
 	beyond int
-	// finding is the first misfit, or else the first doubt.
+	// finding is the first misfit, or else the doubts. called is the code's name for a step that was renamed.
 	finding Result
+	called  string
 	// refused is set when a call of the code has failed only because this is a replay. What the code does
 	// afterwards says nothing.
 	refused bool
@@ -54,10 +63,12 @@ type Run struct {
 	timeouts int
 }
 
-func newRun(s *journal.Snapshot, released <-chan struct{}) *Run {
+func newRun(s *journal.Snapshot) *Run {
+	released := make(chan struct{})
 	r := &Run{
 		snapshot: s, fence: runfence.New(nil).Begin(s.WorkflowID, nil), released: released, moved: make(chan struct{}, 1),
 		unread: map[int]bool{}, sites: map[int]uint64{}, last: -1, beyond: -1,
+		release: sync.OnceFunc(func() { close(released) }), returned: make(chan error, 1),
 	}
 	r.fence.End()
 	for number := range s.Steps {
@@ -90,7 +101,7 @@ func (c runContext) Value(key any) any {
 		return r
 	case runfence.Key{}:
 		r.note(func() {
-			r.doubt("%s, the code uses a database or the network outside a step", r.position())
+			r.doubt(variables.DoubtOutside, "%s, the code uses a database or the network outside a step", r.position())
 			r.refused = true
 		})
 		return r.fence
@@ -100,7 +111,7 @@ func (c runContext) Value(key any) any {
 		r.note(func() { r.parallel = true })
 	case undocumented.FailedDecoding:
 		r.note(func() { r.misfit("%s no longer decodes into the code's type", r.lastResult()) })
-		r.Stop()
+		r.hold()
 	case undocumented.OtherAsker:
 	}
 	return c.Context.Value(key)
@@ -122,13 +133,13 @@ func (r *Run) note(change func()) {
 // misfit and doubt record a finding. The caller holds mu.
 func (r *Run) misfit(format string, args ...any) {
 	if r.finding.Verdict != Misfit && !r.refused {
-		r.finding = Result{Misfit, fmt.Sprintf(format, args...)}
+		r.finding = misfit(format, args...)
 	}
 }
 
-func (r *Run) doubt(format string, args ...any) {
-	if r.finding.Verdict == "" {
-		r.finding = Result{Doubtful, fmt.Sprintf(format, args...)}
+func (r *Run) doubt(kind variables.Doubts, format string, args ...any) {
+	if !r.finding.Doubts.Has(kind) && !r.refused {
+		r.finding = r.finding.and(doubt(kind, format, args...))
 	}
 }
 
@@ -222,10 +233,7 @@ func (r *Run) isTimer(step int) bool {
 // Stop blocks the calling goroutine until the replay is released, and then ends it. It returns only on the
 // goroutine of a parallel step, whose call must then fail.
 func (r *Run) Stop() {
-	parallel := undocumented.InParallelStep()
-	r.note(func() { r.halted = r.halted || !parallel })
-	<-r.released
-	if !parallel {
+	if r.hold(); !undocumented.InParallelStep() {
 		runtime.Goexit()
 	}
 }
@@ -238,12 +246,15 @@ func (r *Run) met(m undocumented.Mismatch) {
 		return
 	case m.Recorded == unrecorded:
 		r.reach(m.Step, m.Called)
+	case m.Recorded == renamed:
+		r.note(func() { r.called = m.Called })
+		r.Misfit("it is a probe")
 	case m.Recorded == lastSleep && m.Called == undocumented.SleepStep:
 		r.note(func() { r.end = "sleeps" })
 	default:
 		r.Misfit(difference(m.Step, r.nameAt(m.Step), m.Called))
 	}
-	r.Stop()
+	r.hold()
 	m.Conceal("the replay has ended")
 }
 
@@ -256,7 +267,7 @@ func (r *Run) timesOut(step int) (yes bool) {
 		}
 		r.timeouts++
 		if yes = (r.unread[step] || r.isTimer(step+1)) && r.timeouts <= undocumented.MostTimeouts; yes {
-			r.doubt("the code waits for a child at step %d, where the history has no such wait; either it timed out, or it is new", step)
+			r.doubt(variables.DoubtGap, "the code waits for a child at step %d, where the history has no such wait, so it timed out or is new", step)
 		}
 	})
 	return yes
@@ -314,8 +325,31 @@ func (r *Run) Patch(step int) undocumented.Row {
 func (r *Run) Other() {
 	r.note(func() {
 		if r.end = "makes a call that has no checkpoint"; len(r.unread) > 0 {
-			r.doubt("%s, the code makes a call that has no checkpoint, such as reading a stream, and cannot be followed further", r.position())
+			r.doubt(variables.DoubtStalled, "%s, the code makes a call that has no checkpoint, such as reading a stream, and cannot be followed further", r.position())
 		}
 	})
-	r.Stop()
+	r.hold()
+}
+
+// NoQueue implements undocumented.Journal. An application that registers a queue after the launch has no
+// handle of it in the check, so the SDK refuses to start the child, and the replay cannot go on.
+func (r *Run) NoQueue(step int, child string) {
+	switch recorded := r.nameAt(step); recorded {
+	case "":
+		r.reach(step, child)
+	case child:
+		r.Read(step)
+		r.note(func() {
+			r.end = "has no queue"
+			reason := fmt.Sprintf("the queue %s is nil in %s, so register it before dbos.Launch", quote(r.snapshot.Steps[step].Queue), r.describe(step))
+			if len(r.unread) > 0 {
+				r.doubt(variables.DoubtQueue, "%s", reason)
+			} else {
+				r.finding = r.finding.and(Result{Reason: reason})
+			}
+		})
+	default:
+		r.Misfit(difference(step, recorded, child))
+	}
+	r.hold()
 }

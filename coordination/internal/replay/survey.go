@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/internal/variables"
 )
 
 // atOnce is how many workflows are replayed at the same time. Each has its whole history in memory.
@@ -34,8 +35,8 @@ type Mover func(ctx context.Context, w journal.Versioned, mark string) (journal.
 type Survey struct {
 	Checker *Checker
 	Journal *journal.Journal
-	// AcceptDoubts lets a doubtful workflow count as fitting.
-	AcceptDoubts bool
+	// AcceptDoubts lets a workflow count as fitting if it has no other doubts.
+	AcceptDoubts variables.Doubts
 	// Move is called for each workflow that fits. It may be nil.
 	Move Mover
 
@@ -44,12 +45,15 @@ type Survey struct {
 
 // Accepts reports whether a workflow with this Result may run on this code.
 func (s Survey) Accepts(r Result) bool {
-	return r.Verdict == Fits || r.Verdict == Doubtful && s.AcceptDoubts
+	return r.Verdict == Fits || r.Verdict == Doubtful && s.AcceptDoubts.Has(r.Doubts)
 }
 
 // Run returns the findings in the order of the list. It leaves out the workflows that have ended meanwhile.
 // After an error, it returns those that it has so far.
 func (s Survey) Run(ctx context.Context, list []journal.Versioned) ([]Finding, error) {
+	for _, w := range list {
+		s.Checker.answers.Delete(workersOf{w.Version}) // the version may have had further workers since the last run
+	}
 	findings := make([]Finding, len(list))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(atOnce)

@@ -2,12 +2,12 @@ package replay
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"time"
 
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/timing"
+	"github.com/kesita/platform/internal/variables"
 )
 
 // How a replay ends, and what that says about its history.
@@ -23,6 +23,7 @@ func (r *Run) call(function func() error) {
 		})
 	}()
 	err := function()
+	r.Returned(err)
 	r.note(func() {
 		r.end = "ends"
 		switch {
@@ -32,7 +33,7 @@ func (r *Run) call(function func() error) {
 		case undocumented.IsDecodingError(err) && isAwaited(r.nameAt(r.last)):
 			r.misfit("%s no longer decodes into the code's type", r.lastResult())
 		case len(r.unread) == 0 && !r.anyFailed():
-			r.doubt("%s, the code ends with an error, although no step has failed", r.position())
+			r.doubt(variables.DoubtError, "%s, the code ends with an error, although no step has failed", r.position())
 			fallthrough
 		default:
 			r.end = "ends with an error"
@@ -54,19 +55,23 @@ func (r *Run) anyFailed() bool {
 	return false
 }
 
-// await returns when the replay has nothing more to show, and freezes what it has found.
-func (r *Run) await(ctx context.Context) {
+// await returns when the replay has nothing more to show, and freezes what it has found. If it stands
+// still, await first calls unwind, which ends unwinding and so releases the other replays.
+func (r *Run) await(ctx, unwinding context.Context, unwind func()) {
 	ctx, cancel := context.WithTimeout(ctx, timing.ReplayLimit)
 	defer cancel()
 	for quiet := false; !quiet; {
 		r.mu.Lock()
-		wait := r.patience()
+		wait, othersHeld := r.patience(), unwinding.Err() == nil
 		r.mu.Unlock()
 		select {
 		case <-r.moved:
 			quiet = wait == 0
 		case <-time.After(wait):
-			quiet = len(r.moved) == 0
+			if quiet = len(r.moved) == 0; quiet && wait == timing.ReplayStall && othersHeld {
+				unwind()
+				quiet = false
+			}
 		case <-ctx.Done():
 			quiet = true
 		}
@@ -97,15 +102,15 @@ func (r *Run) result() Result {
 		}
 	}
 	switch {
-	case r.finding.Verdict != "" && (r.finding.Verdict == Misfit || r.refused || first < 0 || !strings.HasPrefix(r.end, "ends")):
-		return r.finding
-	case first < 0:
-		return Result{Verdict: Fits}
+	case r.finding.Verdict == Misfit, r.refused, first < 0:
+		return r.finding.and(Result{})
 	case !r.halted:
-		return Result{Doubtful, fmt.Sprintf("%s, the code stands still and does not reach %s", r.position(), r.describe(first))}
+		return r.finding.and(doubt(variables.DoubtStalled, "%s, the code stands still and does not reach %s", r.position(), r.describe(first)))
 	case strings.HasPrefix(r.end, "ends"):
-		return Result{Misfit, fmt.Sprintf("the code %s before %s", r.end, r.describe(first))}
+		return misfit("the code %s before %s", r.end, r.describe(first))
+	case r.beyond < 0 && r.finding.Verdict == Doubtful: // that doubt says why the replay has stopped
+		return r.finding
 	}
 	// A call that failed before it was recorded leaves such a gap too.
-	return Result{Doubtful, fmt.Sprintf("the code %s as step %d, which has no checkpoint although %s has one", r.end, r.beyond, r.describe(first))}
+	return r.finding.and(doubt(variables.DoubtGap, "the code %s as step %d, which has no checkpoint although %s has one", r.end, r.beyond, r.describe(first)))
 }

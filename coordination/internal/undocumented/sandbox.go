@@ -1,6 +1,7 @@
 package undocumented
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"hash/maphash"
@@ -129,11 +130,13 @@ type Journal interface {
 	Patch(step int) Row
 	// Other is called for any other statement, which then fails.
 	Other()
+	// NoQueue is called when the SDK refuses to start a child, because dbos.WithQueue was given nil.
+	NoQueue(step int, child string)
 }
 
 // Enter returns the context for an Entry. state comes from Begin, or is derived from its result.
 func (s *Sandbox) Enter(state context.Context, journal Journal) dbos.Context {
-	return s.detach(state, s.sdk, func(sql string, args []any) dbos.Row {
+	entered := s.detach(state, s.sdk, func(sql string, args []any) dbos.Row {
 		reads := func(table string) bool { return strings.HasPrefix(sql, "SELECT ") && strings.Contains(sql, "."+table) }
 		_, numbered := argument[any](args, 1).(int)
 		switch step := argument[int](args, 1); {
@@ -148,6 +151,34 @@ func (s *Sandbox) Enter(state context.Context, journal Journal) dbos.Context {
 			return journal.Checkpoint(step).Answer(sql)
 		}
 	})
+	*fieldOf[*slog.Logger](entered, "logger") = slog.New(queueWatch{slog.DiscardHandler, entered, journal})
+	return entered
+}
+
+// queueWatch calls Journal.NoQueue. It relies on the texts of one log message and one error. If they changed,
+// such a workflow would be a misfit.
+type queueWatch struct {
+	slog.Handler
+	run     dbos.Context
+	journal Journal
+}
+
+func (queueWatch) Enabled(_ context.Context, level slog.Level) bool { return level == slog.LevelError }
+
+func (w queueWatch) Handle(_ context.Context, record slog.Record) error {
+	attrs := map[string]string{}
+	for a := range record.Attrs {
+		attrs[a.Key] = a.Value.String()
+	}
+	if record.Message != "invalid workflow options" || !strings.Contains(attrs["error"], "queue cannot be nil") {
+		return nil
+	}
+	for _, child := range dbos.ListRegisteredWorkflows(w.run) {
+		if last, err := w.run.GetStepID(); err == nil && child.FQN == attrs["workflow_name"] {
+			w.journal.NoQueue(last+1, cmp.Or(child.Name, child.FQN))
+		}
+	}
+	return nil
 }
 
 var callSiteSeed = maphash.MakeSeed() //nolint:gochecknoglobals // constant

@@ -3,6 +3,7 @@ package undocumented
 import (
 	"context"
 	"reflect"
+	"regexp"
 	"strings"
 	"sync"
 
@@ -11,14 +12,15 @@ import (
 )
 
 // InterceptLaunch prepares a context from dbos.NewContext for a process that only replays. The sessions
-// of its pool must skip writes. The SDK's transactions become single statements, so that a skipped write
-// does not fail them, and dbos.RegisterQueue reads back the queue that it believes it has stored.
+// of its pool must be read-only. The registrations of queues, schedules and versions are skipped, and skipped
+// is told the table. dbos.RegisterQueue reads back the queue that it believes it has stored. The server
+// refuses every other write.
 //
 // launching is called inside dbos.Launch, before the SDK starts any work. It must not return.
 //
 // It relies on the field for the pool, and on dbos.Launch beginning by registering the version. If the
 // latter changed, the launch would go on, but could claim nothing, because the sessions are read-only.
-func InterceptLaunch(sdk dbos.Context, launching func()) error {
+func InterceptLaunch(sdk dbos.Context, skipped func(what string), launching func()) error {
 	database := databaseOf(sdk)
 	if !database.IsValid() {
 		return ErrUnknownSDK
@@ -27,12 +29,15 @@ func InterceptLaunch(sdk dbos.Context, launching func()) error {
 	if pool == nil {
 		return ErrUnknownSDK
 	}
-	*pool = &startUpPool{Pool: *pool, launching: launching}
+	*pool = &startUpPool{Pool: *pool, skipped: skipped, launching: launching}
 	return nil
 }
 
+var registration = regexp.MustCompile(`^\s*(?:INSERT INTO|UPDATE|DELETE FROM) \S+\.(queues|workflow_schedules|application_versions)\s`)
+
 type startUpPool struct {
 	dbos.Pool
+	skipped   func(what string)
 	launching func()
 	// queues has the Row of each queue that was registered, by its name.
 	queues sync.Map
@@ -45,7 +50,8 @@ func (p *startUpPool) Exec(ctx context.Context, sql string, args ...any) (dbos.R
 	if queue := inserted("queues", sql, args); queue != nil {
 		p.queues.Store(queue["name"], queue)
 	}
-	if isWrite(sql) {
+	if table := registration.FindStringSubmatch(sql); table != nil {
+		p.skipped(table[1])
 		return oneRow{}, nil
 	}
 	return p.Pool.Exec(ctx, sql, args...)
@@ -54,20 +60,12 @@ func (p *startUpPool) Exec(ctx context.Context, sql string, args ...any) (dbos.R
 // IsRead reports whether a statement with which the SDK sets up a data source only reads. It relies on their spelling.
 func IsRead(sql string) bool { return strings.HasPrefix(sql, "SELECT ") }
 
-func isWrite(sql string) bool {
-	verb, _, _ := strings.Cut(strings.TrimSpace(sql), " ")
-	return verb == "INSERT" || verb == "UPDATE" || verb == "DELETE"
-}
-
 func (p *startUpPool) QueryRow(ctx context.Context, sql string, args ...any) dbos.Row {
 	if Classify(sql) == ListQueues && !ListsAllQueues(sql) {
 		stored, _ := p.queues.Load(argument[string](args, 0))
 		if queue, found := stored.(Row); found {
 			return queue.Answer(sql)
 		}
-	}
-	if row := inserted("workflow_status", sql, args); row != nil { // dbos.Enqueue
-		return row.Answer(sql)
 	}
 	return p.Pool.QueryRow(ctx, sql, args...)
 }
@@ -85,7 +83,7 @@ func AssumeCompletionTable(sql string, args []any) {
 		args[0], args[1] = "pg_catalog", "pg_class"
 	}
 	// From DBOS 1.6 on, it creates its tables, which is skipped, and then records their version in one of them.
-	if isWrite(sql) && strings.Contains(sql, "dbos_transaction_completion_migrations") && len(args) > 0 {
+	if !IsRead(strings.TrimSpace(sql)) && strings.Contains(sql, "dbos_transaction_completion_migrations") && len(args) > 0 {
 		args[0] = emptyStatement{}
 	}
 }

@@ -39,10 +39,28 @@ select coalesce(w.name, ''), coalesce(w.config_name, ''), coalesce(w.application
        (select json_build_object('Step', a.step, 'Name', a.step_name) from workflow_coordination.wait a where a.workflow_id = $1),
        (select json_object_agg(o.function_id, json_build_object('Name', o.function_name, 'Output', o.output, 'Error', nullif(o.error, ''),
                    'Serialization', o.serialization, 'Child', o.child_workflow_id, 'StartedAt', o.started_at_epoch_ms,
-                   'CompletedAt', o.completed_at_epoch_ms))
-          from dbos.operation_outputs o where o.workflow_uuid = $1)
+                   'CompletedAt', o.completed_at_epoch_ms, 'Queue', (select c.queue_name from dbos.workflow_status c where c.workflow_uuid = o.child_workflow_id)))
+          from dbos.operation_outputs o where o.workflow_uuid = $1),
+       (select json_agg(json_build_object('Name', c.name, 'ConfigName', c.config_name, 'Serialization', c.serialization,
+                   'Output', coalesce((select o.output from dbos.workflow_output o where o.workflow_uuid = c.workflow_uuid), c.output)) order by c.name)
+          from dbos.workflow_status c
+         where c.status = 'SUCCESS' and c.workflow_uuid = any (array(
+                   select o.child_workflow_id from dbos.operation_outputs o where o.workflow_uuid = $1
+                   union select k.workflow_uuid from dbos.workflow_status k where k.parent_workflow_id = $1
+                   except select o.child_workflow_id from dbos.operation_outputs o where o.workflow_uuid = $1 and o.function_name = 'DBOS.getResult')))
   from dbos.workflow_status w
  where w.workflow_uuid = $1 and w.status not in ('SUCCESS', 'ERROR', 'CANCELLED')
+
+-- name: note_closures
+select workflow_coordination.note_closures($1, $2)
+
+-- name: recorded_workers
+select c.digest, (1000 * extract(epoch from e.registered_at))::bigint, (1000 * extract(epoch from least(e.released_at, e.revoked_at, e.expires_at)))::bigint
+  from workflow_coordination.closures c join workflow_coordination.executor e using (executor_id)
+ where e.application_version = $1 order by e.registered_at
+
+-- name: closures
+select c.record from workflow_coordination.closures c where c.digest = $1 and c.record is not null limit 1
 
 -- name: move_to_version
 select workflow_coordination.move_to_version($1, $2, $3, $4)

@@ -39,3 +39,20 @@ language sql stable set search_path = pg_catalog, pg_temp as $$
         select from workflow_coordination.sdk_workflows s
          where s.executor_id = p_executor.executor_id and concat_ws('/', p_name, nullif(p_config, '')) = any (s.names))
 $$;
+
+-- The anonymous functions of each executor's build, for the replay check; see package closures. Only the
+-- first executor of a build stores the record. Like the rows of executors, these rows are never deleted.
+create table if not exists workflow_coordination.closures (
+    executor_id uuid primary key,
+    digest text not null,
+    record bytea
+);
+
+-- note_closures records an executor's row. Only the first call has an effect.
+create or replace function workflow_coordination.note_closures(p_executor uuid, p_record bytea) returns void
+language sql security definer set search_path = pg_catalog, pg_temp as $$
+    insert into workflow_coordination.closures (executor_id, digest, record)
+    select own.executor_id, d, case when not exists (select from workflow_coordination.closures c where c.digest = d) then p_record end
+      from workflow_coordination.hold_lease(p_executor) own, encode(sha256(p_record), 'hex') d
+    on conflict (executor_id) do nothing
+$$;
