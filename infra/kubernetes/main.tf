@@ -145,6 +145,7 @@ module "service" {
   })
 
   accept_doubtful    = each.value.accept_doubtful
+  accepted_doubts    = each.value.accepted_doubts
   adopted            = each.value.adopted
   drain_seconds      = each.value.drain_seconds
   move_workflows     = each.value.move_workflows

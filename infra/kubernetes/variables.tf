@@ -110,6 +110,7 @@ variable "services" {
     drain_seconds         = optional(number)
     replay_check          = optional(bool, false)
     accept_doubtful       = optional(bool, false)
+    accepted_doubts       = optional(set(string))
     move_workflows        = optional(bool, false)
     autoscaling           = optional(object({ scale_down_after_seconds = optional(number) }))
     required_variables    = optional(set(string))

@@ -74,6 +74,7 @@ module "service" {
   autoscaling = each.value.autoscaling == null ? null : { url = "${local.console_url}/scaling/${each.key}", token = var.foundation.console_token }
 
   accept_doubtful       = each.value.accept_doubtful
+  accepted_doubts       = each.value.accepted_doubts
   adopted               = each.value.adopted
   drain_seconds         = each.value.drain_seconds
   expose                = each.value.expose

@@ -67,6 +67,7 @@ variable "services" {
     drain_seconds         = optional(number)
     replay_check          = optional(bool)
     accept_doubtful       = optional(bool)
+    accepted_doubts       = optional(set(string))
     move_workflows        = optional(bool)
     autoscaling           = optional(object({}))
     expose                = optional(object({ external = optional(bool) }))

@@ -31,7 +31,7 @@ locals {
     KESITA_INSTALLATION    = local.installation
     KESITA_MOVE_WORKFLOWS  = var.move_workflows ? "true" : null
     KESITA_REPLAY          = null
-    KESITA_REPLAY_DOUBTFUL = var.accept_doubtful ? "accept" : null
+    KESITA_REPLAY_DOUBTFUL = var.accept_doubtful ? "accept" : length(var.accepted_doubts) > 0 ? join(",", var.accepted_doubts) : null
   }
 
   derived = merge(

@@ -124,6 +124,18 @@ variable "accept_doubtful" {
   nullable    = false
 }
 
+variable "accepted_doubts" {
+  description = "The kinds of doubt with which the replay check and `move_workflows` count a workflow as one that fits, such as `[\"field\"]`. `accept_doubtful` accepts all kinds."
+  type        = set(string)
+  default     = []
+  nullable    = false
+
+  validation {
+    condition     = length(setsubtract(var.accepted_doubts, ["anonymous", "error", "field", "gap", "outside", "queue", "stalled", "unchecked"])) == 0
+    error_message = "The kinds of doubt are anonymous, error, field, gap, outside, queue, stalled and unchecked."
+  }
+}
+
 variable "adopted" {
   description = "Set this for a DBOS application that has adopted Kesita. It has one login, so `database.worker` may also be `migration.owner`, and the migration runs `kesita adopt` for the AppName `application` (by default `service`). `schemas` and `tables` matter only to an image of an earlier release, which puts a trigger on each of those tables. The application must listen on `port`, read its URL from `database_url_variable`, and serve `Runtime.Health` and the metrics at these paths. `health.pause` defaults to `pause` beside the liveness path."
   type = object({

@@ -53,6 +53,7 @@ locals {
   # Workers of earlier versions do not get these.
   moving = merge(
     var.move_workflows ? { KESITA_MOVE_WORKFLOWS = "true" } : {},
+    length(var.accepted_doubts) > 0 ? { KESITA_REPLAY_DOUBTFUL = join(",", var.accepted_doubts) } : {},
     var.accept_doubtful ? { KESITA_REPLAY_DOUBTFUL = "accept" } : {},
   )
 

@@ -119,6 +119,18 @@ variable "accept_doubtful" {
   nullable    = false
 }
 
+variable "accepted_doubts" {
+  description = "The kinds of doubt with which the replay check and `move_workflows` count a workflow as one that fits, such as `[\"field\"]`. `accept_doubtful` accepts all kinds."
+  type        = set(string)
+  default     = []
+  nullable    = false
+
+  validation {
+    condition     = length(setsubtract(var.accepted_doubts, ["anonymous", "error", "field", "gap", "outside", "queue", "stalled", "unchecked"])) == 0
+    error_message = "The kinds of doubt are anonymous, error, field, gap, outside, queue, stalled and unchecked."
+  }
+}
+
 variable "adopted" {
   description = "Set for an existing DBOS application with one login, which is both `database.worker` and `migration.owner`. `application` is its AppName, by default `service`. It gets the URL in `database_url_variable` and the password in PGPASSWORD. `schemas` and `tables` are passed to `kesita adopt`."
   type = object({
@@ -242,7 +254,7 @@ variable "environment_variables" {
 
   validation {
     condition     = length(setintersection(keys(var.environment_variables), local.reserved_variables)) == 0
-    error_message = "Leave ${join(", ", local.reserved_variables)} to the module. Write drain_seconds, earlier_versions, installation, move_workflows, replay_check or accept_doubtful instead."
+    error_message = "Leave ${join(", ", local.reserved_variables)} to the module. Write drain_seconds, earlier_versions, installation, move_workflows, replay_check, accept_doubtful or accepted_doubts instead."
   }
 }
 

@@ -892,3 +892,26 @@ run "refuses_an_empty_previous_installation" {
 
   expect_failures = [var.previous_installation]
 }
+
+run "single_kinds_of_doubt_are_accepted" {
+  command = plan
+
+  variables {
+    accepted_doubts = ["stalled", "field"]
+  }
+
+  assert {
+    condition     = one([for env in kubernetes_deployment_v1.this.spec[0].template[0].spec[0].container[0].env : env.value if env.name == "KESITA_REPLAY_DOUBTFUL"]) == "field,stalled"
+    error_message = "the worker gets the list"
+  }
+}
+
+run "an_unknown_kind_of_doubt_is_refused" {
+  command = plan
+
+  variables {
+    accepted_doubts = ["fields"]
+  }
+
+  expect_failures = [var.accepted_doubts]
+}

@@ -250,3 +250,16 @@ run "refuses_an_adopted_application_that_could_not_be_probed_or_signed_in" {
 
   expect_failures = [var.adopted]
 }
+
+run "single_kinds_of_doubt_are_accepted" {
+  command = plan
+
+  variables {
+    accepted_doubts = ["stalled", "field"]
+  }
+
+  assert {
+    condition     = one([for env in azurerm_container_app.this.template[0].container[0].env : env.value if env.name == "KESITA_REPLAY_DOUBTFUL"]) == "field,stalled"
+    error_message = "the worker gets the list"
+  }
+}
