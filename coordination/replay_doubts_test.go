@@ -26,7 +26,7 @@ func twoSteps[R any](a *plainApp, ctx dbos.Context, result R, options ...dbos.St
 
 const twoStepsName = "github.com/kesita/platform/coordination_test.twoSteps[...]"
 
-func numbered[R any](result R, options ...dbos.StepOption) call {
+func unnamed[R any](result R, options ...dbos.StepOption) call {
 	return func(a *plainApp, ctx dbos.Context) error { return twoSteps(a, ctx, result, options...) }
 }
 
@@ -45,11 +45,11 @@ func (d *deployment) swapRecord(t *testing.T) {
 
 func TestReplayCheck_DoubtsAnAnonymousStepOnlyIfItsNumberHasShifted(t *testing.T) {
 	t.Parallel()
-	plain, own := calls(numbered(1), recvGo), managedCalls[string](numbered(1), receiveGo)
+	plain, own := calls(unnamed(1), recvGo), managedCalls[string](unnamed(1), receiveGo)
 	d, _ := deploy(t, []change{
 		{name: "plain", before: plain, after: plain, steps: 3},
 		{name: "own-steps", before: own, after: own, input: "", steps: 2},
-		{name: "repaired", before: plain, after: calls(numbered(1, dbos.WithStepName(twoStepsName+".func1")), recvGo), steps: 3},
+		{name: "repaired", before: plain, after: calls(unnamed(1, dbos.WithStepName(twoStepsName+".func1")), recvGo), steps: 3},
 	})
 	require.Contains(t, d.replay(t, "v-2", after, checks).report, ": fits 3\n")
 
@@ -69,7 +69,7 @@ func TestReplayCheck_DoubtsAnAnonymousStepOnlyIfItsNumberHasShifted(t *testing.T
 
 func TestReplayCheck_ComparesAStepWithTheBuildThatRecordedIt(t *testing.T) {
 	t.Parallel()
-	code := calls(numbered(1), recvGo)
+	code := calls(unnamed(1), recvGo)
 	d, old := deploy(t, []change{{name: "earlier", before: code, after: code, steps: 3}})
 	require.NoError(t, dbos.Shutdown(old.sdk, patient().Shutdown))
 	d.swapRecord(t)
@@ -83,9 +83,9 @@ func TestReplayCheck_ComparesAStepWithTheBuildThatRecordedIt(t *testing.T) {
 
 func TestReplayCheck_ReportsAndAcceptsEachKindOfDoubtSeparately(t *testing.T) {
 	t.Parallel()
-	reads := func(a *plainApp, ctx dbos.Context) error { _ = a.pool.Ping(ctx); return nil }
+	reads := func(a *plainApp, ctx dbos.Context) error { _, _ = a.pool.Exec(ctx, "select 1"); return nil }
 	d, _ := deploy(t, []change{{
-		name: "three", before: calls(numbered(sampleInvoice()), reads, recvGo), after: calls(numbered(renamedTotal{}), reads, recvGo), steps: 3,
+		name: "three", before: calls(unnamed(sampleInvoice()), reads, recvGo), after: calls(unnamed(renamedTotal{}), reads, recvGo), steps: 3,
 	}})
 	d.swapRecord(t)
 	for accepted, status := range map[string]int{"refuse": coordination.ExitRefused, "anonymous,outside": coordination.ExitRefused, "anonymous,field,outside": 0, "accept": 0} {

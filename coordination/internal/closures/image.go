@@ -10,6 +10,7 @@ import (
 	"sort"
 	"strings"
 	"sync"
+	"syscall"
 	"unsafe"
 )
 
@@ -41,10 +42,14 @@ var running = sync.OnceValue(func() *image { //nolint:gochecknoglobals // it fol
 		}
 		im.start = entry
 	}
-	// The linker puts the table of functions after the constants, and before the variables.
-	end := reflect.ValueOf(runtime.FuncForPC(uintptr(anchor))).Pointer()
-	if end-im.codeEnd > largest {
-		end = im.codeEnd
+	// The linker puts the table of functions after the constants, and before the variables. In a position-independent binary, the
+	// constants that have pointers follow it, with the method tables of interfaces after the small ones.
+	var methods error = syscall.EINVAL
+	end := im.codeEnd
+	for _, address := range []uintptr{reflect.ValueOf(runtime.FuncForPC(uintptr(anchor))).Pointer(), *(*uintptr)(unsafe.Pointer(&methods))} { //nolint:gosec // only compared
+		if address-im.codeEnd < largest {
+			end = max(end, address)
+		}
 	}
 	im.bytes = unsafe.Slice((*byte)(unsafe.Add(anchor, int(im.start-uintptr(anchor)))), end-im.start) //nolint:gosec // see features
 	return im
