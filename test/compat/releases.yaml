@@ -19,6 +19,15 @@
       coordination/recovery.Watch.MayVanish is new: *watch
       coordination/recovery.Watch.Polled is new: *watch
       coordination/recovery.Watch.Silence is new: *watch
+      coordination/journal.Journal.NoteClosures is new: &replay The replay check needs it, and only package journal reads and writes the tables.
+      coordination/journal.Journal.Closures is new: *replay
+      coordination/journal.Journal.RecordedWorkers is new: *replay
+      coordination/journal.RecordedWorker is new: *replay
+      coordination/journal.RecordedWorker.Digest is new: *replay
+      coordination/journal.RecordedWorker.From is new: *replay
+      coordination/journal.RecordedWorker.Until is new: *replay
+      coordination/journal.Snapshot.Results is new: *replay
+      coordination/journal.StoredStep.Queue is new: *replay
       coordination/event.CannotEndSessions is new: &signal The catalog of log lines has a constant for each reason, and programs match lines by it.
       coordination/event.NeedsSignalRight is new: *signal
       coordination/event.MultixactMembers is new: *signal

@@ -22,7 +22,7 @@
 // Both histories are checked against what the program does when nothing goes wrong. Each of these is a finding:
 //
 //   - outcome: a workflow ends with another status, or its handle gives a client another result or error. This includes a child
-//     that was cancelled, and a workflow that was quarantined.
+//     that was cancelled, a workflow that was quarantined, and a deferred call that takes an unfinished run for a success.
 //   - status: a client sees an unfinished workflow as anything but ENQUEUED or PENDING.
 //   - stream: a client's dbos.ReadStream returns no error, but not exactly the values of the whole workflow.
 //   - writes: a transaction commits twice, or a write of a workflow that finished is missing.
@@ -41,6 +41,12 @@
 // The test accepts two documented differences. A workflow in whose step three processes have died may be held for a long time, and
 // quarantined after a fourth, so no program does that. And a process that has lost all its connections while its peer kept its own may be
 // taken over before it has connected again, and then exits. An outage of the database excuses no exit.
+//
+// # The replay check
+//
+// Programs have anonymous steps, locks and deferred calls. In each round, when the workflows are at their stops, the replay check runs
+// twice: with the workers' binary, and with a rebuild that has another version, shifted lines and a further function. Any verdict but
+// "fits" fails the test.
 //
 // # Running it
 //

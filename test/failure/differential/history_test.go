@@ -126,6 +126,10 @@ func (h *history) record(process *life, n program.Note) *run {
 	case program.RunBegins:
 	case program.RunEnds:
 		r.ended = point
+	case program.Succeeds:
+		if h.pretends(n) {
+			h.see(finding{outcome, n.Workflow, "a deferred call took an unfinished run for a success"})
+		}
 	case program.Begins:
 		// The workflow cannot tell whether the error of a refusal was recorded, or came with the end of the run.
 		if r.begun[n.Op]++; h.recorded[n.Op] && h.ops[n.Op].Kind != program.Refusal {

@@ -43,6 +43,9 @@ func (w *world) playRound(number int, round program.Round, started []program.Wor
 	for _, workflow := range round.Workflows {
 		w.follow(workflow)
 	}
+	if w.kesita {
+		w.checkReplays()
+	}
 	open := func() { w.open(number) }
 	for _, event := range round.Events {
 		switch event.Kind {

@@ -21,6 +21,7 @@ var wanted = []string{
 	"a cut beside a step that its workflow does not wait for",
 	"a rolling restart during a stubborn step",
 	"four kills while a workflow waits",
+	"an anonymous step", "an anonymous transaction", "a step behind a lock", "an exclusive workflow", "a tracked workflow",
 }
 
 // A change to the generator changes the program of every seed. If this test then fails, it names seeds that would do.
@@ -100,8 +101,12 @@ func situations(p program.Program) map[string]bool {
 		meet("queue "+w.Queue, true)
 		meet("priorities", w.Priority > 0)
 		meet("a workflow that fails", w.Fails)
+		meet("an exclusive workflow", w.Exclusive)
+		meet("a tracked workflow", w.Tracked)
 		for _, op := range w.Own() {
 			meet(string(op.Kind), true)
+			meet("an anonymous "+string(op.Kind), op.Anonymous)
+			meet("a step behind a lock", op.Locked)
 			meet("a refusal with the code of an outage", op.Code == "53400" || op.Code == "25006")
 			meet("a rolling restart during a stubborn step", op.Stubborn && events.rolled[op.Until] && program.QueueOf(w).Capacity() == 0)
 			meet("two kills in a step between two writes to a stream", op.Kind == program.Step && events.kills[op.ID] >= 2 && len(w.Stream()) > 0)

@@ -32,8 +32,10 @@ var schema string
 
 // world is one side of the comparison: a server with its database, the processes of the application, and a client.
 type world struct {
-	t        *testing.T
-	kesita   bool
+	t      *testing.T
+	kesita bool
+	// rebuilt is the path of the second binary for the replay check.
+	rebuilt  string
 	database *fixture.Database
 	// ways are the proxies next to the server, through which the processes and the client reach it.
 	ways   []*harness.Proxy
@@ -88,7 +90,7 @@ func newWorld(t *testing.T, p program.Program, kesita bool) *world {
 		w.stop(w.replicas[0])
 		_, err := migrate.Adopt(t.Context(), url, migrate.Adoption{Application: program.Application, AssumeStopped: true})
 		require.NoError(t, err)
-		w.kesita = true
+		w.kesita, w.rebuilt = true, rebuild(t)
 		w.start(w.replicas[0])
 	}
 	for _, r := range w.replicas[1:] {
@@ -132,7 +134,7 @@ func (w *world) start(r *replica) {
 		if w.kesita {
 			environ = append(environ, "KESITA=1")
 		}
-		p.Worker = harness.StartProgram(w.t, "github.com/kesita/platform/test/failure/differential/interpreter", environ)
+		p.Worker = harness.StartProgram(w.t, interpreter, environ)
 		r.process, w.processes = p, append(w.processes, p)
 		harness.Await(w.t, "the process has launched", func() bool { return !p.Running() || strings.Contains(p.Logs(), `{"reason":"started"}`) })
 		if p.Running() {

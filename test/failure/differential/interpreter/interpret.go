@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
@@ -23,6 +24,9 @@ type application struct {
 	queues map[string]dbos.Queue
 	// Operations that keep a connection at their stop use lasting, so that they cannot exhaust the small pool of the others.
 	quick, lasting database
+	// shared is the lock of program.Op.Locked. own has the *sync.Mutex of each exclusive workflow.
+	shared sync.Mutex
+	own    sync.Map
 }
 
 type database struct {
@@ -36,11 +40,22 @@ type run struct {
 	id, workflow string
 }
 
-func (a *application) interpret(ctx dbos.Context, w program.Workflow) (string, error) {
+func (a *application) interpret(ctx dbos.Context, w program.Workflow) (output string, err error) {
 	r := run{a, rand.Text()[:8], w.ID}
 	r.note(program.Note{Moment: program.RunBegins})
 	defer r.note(program.Note{Moment: program.RunEnds})
-	output, err := r.sequence(ctx, w.Ops)
+	if w.Exclusive {
+		stored, _ := a.own.LoadOrStore(w.ID, &sync.Mutex{})
+		mu, _ := stored.(*sync.Mutex)
+		mu.Lock()
+		defer mu.Unlock()
+	}
+	defer func() {
+		if w.Tracked && err == nil {
+			r.note(program.Note{Moment: program.Succeeds, Output: output})
+		}
+	}()
+	output, err = r.sequence(ctx, w.Ops)
 	if err == nil && w.Fails {
 		return "", errors.New(output)
 	}
@@ -64,7 +79,13 @@ func (r run) ask(ctx context.Context, n program.Note) (answer program.Answer, er
 func (r run) sequence(ctx dbos.Context, ops []program.Op) (string, error) {
 	var results []string
 	for _, op := range ops {
+		if op.Locked {
+			r.shared.Lock()
+		}
 		result, err := r.perform(ctx, op)
+		if op.Locked {
+			r.shared.Unlock()
+		}
 		if err != nil {
 			return "", fmt.Errorf("%s %s: %w", op.Kind, op.ID, err)
 		}
@@ -75,11 +96,16 @@ func (r run) sequence(ctx dbos.Context, ops []program.Op) (string, error) {
 }
 
 func (r run) perform(ctx dbos.Context, op program.Op) (string, error) {
+	var name []dbos.StepOption
+	if !op.Anonymous {
+		name = append(name, dbos.WithStepName(op.ID))
+	}
 	switch op.Kind {
 	case program.Step:
-		return dbos.RunAsStep(ctx, r.step(op), dbos.WithStepName(op.ID))
+		return dbos.RunAsStep(ctx, func(ctx context.Context) (string, error) { return r.step(op)(ctx) }, name...)
 	case program.Transaction:
-		return dbos.RunAsTransaction(ctx, r.databaseOf(op).source, r.transaction(op), dbos.WithStepName(op.ID))
+		transaction := func(ctx context.Context, tx dbos.Tx) (string, error) { return r.transaction(op)(ctx, tx) }
+		return dbos.RunAsTransaction(ctx, r.databaseOf(op).source, transaction, name...)
 	case program.Refusal:
 		_, err := dbos.RunAsStep(ctx, r.refusal(op), dbos.WithStepName(op.ID))
 		if refusedAsPlanned(op, err) {

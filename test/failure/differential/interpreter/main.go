@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -29,7 +30,7 @@ func newContext(config dbos.Config) (dbos.Context, error) {
 		return dbos.NewContext(context.Background(), config)
 	}
 	return coordination.NewContext(context.Background(), config, coordination.WithTiming(program.Timing()), func(c *coordination.Config) {
-		c.Logger = event.JSON(os.Stdout, slog.LevelInfo)
+		c.Logger, c.ReplayReport = event.JSON(os.Stdout, slog.LevelInfo), os.Stderr
 	})
 }
 
@@ -57,8 +58,8 @@ func queueOptions(q program.Queue) []dbos.QueueOption {
 func launch(a *application) (dbos.Context, error) {
 	url := os.Getenv("DATABASE_URL") + "&pool_max_conns="
 	sdk, err := newContext(dbos.Config{
-		AppName: program.Application, ApplicationVersion: program.Version, ExecutorID: os.Getenv("EXECUTOR"), DatabaseURL: url + "12",
-		Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})),
+		AppName: program.Application, ApplicationVersion: cmp.Or(os.Getenv("VERSION"), program.Version), ExecutorID: os.Getenv("EXECUTOR"),
+		DatabaseURL: url + "12", Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})),
 	})
 	if err != nil {
 		return nil, err

@@ -46,7 +46,32 @@ func Generate(seed uint64) Program {
 		p.Rounds[0].Workflows = append(p.Rounds[0].Workflows, beacon)
 	}
 	addOutages(p, seed)
+	style := &generator{Rand: rand.New(rand.NewPCG(seed, 4))} // as in addOutages
+	for _, round := range p.Rounds {
+		for i := range round.Workflows {
+			style.addHabits(&round.Workflows[i])
+		}
+	}
 	return p
+}
+
+// addHabits gives a workflow and its descendants anonymous steps, locks and deferred calls.
+func (g *generator) addHabits(w *Workflow) {
+	w.Exclusive, w.Tracked = g.oneIn(3), g.oneIn(2)
+	var visit func(ops []Op)
+	visit = func(ops []Op) {
+		for i := range ops {
+			switch op := &ops[i]; op.Kind {
+			case Step, Transaction:
+				op.Anonymous, op.Locked = g.oneIn(2), op.Until == 0 && g.oneIn(3)
+			case Child:
+				g.addHabits(op.Child)
+				visit(op.Inner)
+			default:
+			}
+		}
+	}
+	visit(w.Ops)
 }
 
 // addOutages gives one round a switchover, and another a restart or a read-only server. It has random numbers of its own, so that a

@@ -22,12 +22,13 @@ func (p Program) String() string {
 
 func (w Workflow) String() string {
 	return w.ID + when(w.Queue != "", " in queue "+w.Queue) + when(w.Partition != "", "/"+w.Partition) +
-		when(w.Priority != 0, fmt.Sprint(" with priority ", w.Priority)) + ": " + list(w.Ops) + when(w.Fails, ", fail")
+		when(w.Priority != 0, fmt.Sprint(" with priority ", w.Priority)) + ": " + list(w.Ops) + when(w.Fails, ", fail") +
+		when(w.Exclusive, ", exclusive") + when(w.Tracked, ", tracked")
 }
 
 func (op Op) String() string {
 	text := when(op.Stubborn, "stubborn ") + when(op.Connected, "connected ") + when(op.Hasty, "hasty ") + when(op.Limited, "limited ") +
-		string(op.Kind) + " " + op.ID + when(op.Code != "", " "+op.Code) + when(op.Duration != 0, " "+op.Duration.String()) +
+		when(op.Anonymous, "anonymous ") + when(op.Locked, "locked ") + string(op.Kind) + " " + op.ID + when(op.Code != "", " "+op.Code) + when(op.Duration != 0, " "+op.Duration.String()) +
 		when(op.Until != 0, fmt.Sprint(" until round ", op.Until))
 	if op.Child != nil {
 		text += " {" + op.Child.String() + "}"

@@ -31,6 +31,10 @@ type Workflow struct {
 	Ops       []Op
 	// Fails makes the workflow return its output as an error.
 	Fails bool `json:",omitempty"`
+	// Exclusive makes each run hold a lock for this workflow, which a deferred call releases.
+	Exclusive bool `json:",omitempty"`
+	// Tracked makes a deferred call report the run's output, unless the run has failed.
+	Tracked bool `json:",omitempty"`
 }
 
 // Kind is what an operation does.
@@ -62,6 +66,10 @@ type Op struct {
 	Stubborn bool `json:",omitempty"`
 	// Connected makes a step acquire its connection before it stops.
 	Connected bool `json:",omitempty"`
+	// Anonymous leaves the name of a step or a transaction to the SDK.
+	Anonymous bool `json:",omitempty"`
+	// Locked holds the process's shared lock during the operation. No deferred call releases it.
+	Locked bool `json:",omitempty"`
 	// Hasty makes Parallel return at the first error, while its other steps still run.
 	Hasty bool `json:",omitempty"`
 	// Limited starts the child with dbos.WithTimeout and a deferred cancel.

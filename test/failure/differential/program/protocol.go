@@ -22,6 +22,8 @@ type Moment string
 const (
 	RunBegins Moment = "run begins"
 	RunEnds   Moment = "run ends"
+	// Succeeds is a deferred call that has found no error.
+	Succeeds Moment = "succeeds"
 	// Begins is the start of a step's or a transaction's function.
 	Begins Moment = "begins"
 	// AtGate is a step or a transaction at its stop. The test delays its Answer until the operation may go on.
@@ -42,6 +44,8 @@ type Note struct {
 	Op       string
 	Moment   Moment
 	Error    string
+	// Output is what the deferred call of Succeeds has found.
+	Output string
 }
 
 // Answer is the test's reply to a Note.

@@ -1,0 +1,70 @@
+package differential_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/kesita/platform/test/failure/differential/program"
+	"github.com/kesita/platform/test/harness"
+)
+
+const interpreter = "github.com/kesita/platform/test/failure/differential/interpreter"
+
+// rebuild returns the path of an interpreter with harmless changes, after which its functions have other lines and addresses.
+func rebuild(t *testing.T) string {
+	t.Helper()
+	const addition = "\nfunc init() { defer func() { _ = os.Getenv(\"A FURTHER STRING\") }() }\n\n"
+	original, err := filepath.Abs("interpreter/interpret.go")
+	require.NoError(t, err)
+	source, err := os.ReadFile(original)
+	require.NoError(t, err)
+	edited := strings.Replace(strings.ReplaceAll(string(source), "{\n", "{\n// a comment\n"), "\n// forever ", addition+"// forever ", 1)
+	require.Contains(t, edited, addition)
+	dir := t.TempDir()
+	overlay, err := json.Marshal(map[string]any{"Replace": map[string]string{original: filepath.Join(dir, "edited.go")}})
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "edited.go"), []byte(edited), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "overlay.json"), overlay, 0o600))
+	binary := filepath.Join(dir, "rebuilt")
+	out, err := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-overlay", filepath.Join(dir, "overlay.json"), "-o", binary, interpreter).CombinedOutput()
+	require.NoError(t, err, string(out))
+	return binary
+}
+
+// checkReplays runs the replay check beside the processes, with their binary and with the rebuilt one.
+func (w *world) checkReplays() {
+	server := httptest.NewServer(http.HandlerFunc(func(response http.ResponseWriter, request *http.Request) {
+		var note program.Note
+		if json.NewDecoder(request.Body).Decode(&note) == nil { // or the check has exited
+			assert.NotEqual(w.t, program.Begins, note.Moment, "the check runs %s", note.Op)
+			assert.False(w.t, w.pretends(note), "in the check, a deferred call of %s sees a success", note.Workflow)
+			_, _ = fmt.Fprint(response, "{}")
+		}
+	}))
+	defer server.Close()
+	environ := []string{"DATABASE_URL=" + w.replicas[0].url, "TEST_URL=" + server.URL, "KESITA=1", "KESITA_REPLAY=check"}
+	allFit := regexp.MustCompile(`(?m)^replay check with version \S+: fits \d+$`)
+	for _, check := range []*harness.Worker{
+		harness.StartProgram(w.t, interpreter, environ), harness.StartBinary(w.t, w.rebuilt, append(environ, "VERSION=rebuilt")),
+	} {
+		assert.Zero(w.t, check.ExitCode(w.t))
+		assert.Regexp(w.t, allFit, check.Logs())
+		assert.NotContains(w.t, check.Logs(), "no worker has recorded")
+	}
+}
+
+// pretends reports whether a deferred call has seen neither an error nor the output of the whole workflow.
+func (h *history) pretends(n program.Note) bool {
+	return n.Moment == program.Succeeds && n.Output != h.workflows[n.Workflow].Output()
+}
