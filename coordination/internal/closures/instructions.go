@@ -30,7 +30,7 @@ func (im *image) unlinkAMD64(code []byte, entry uintptr) map[int]uintptr {
 		if !calls && !loads {
 			continue
 		}
-		target := entry + uintptr(at+4+int(int32(binary.LittleEndian.Uint32(code[at:])))) //nolint:gosec // a signed offset
+		target := entry + uintptr(at+4+int(int32(binary.LittleEndian.Uint32(code[at:]))))
 		if f := runtime.FuncForPC(target); f != nil && f.Entry() == target || loads && target-im.codeEnd < largest {
 			references[at] = target
 			at += copy(code[at:], "\xff\xff\xff\xff")
@@ -45,12 +45,12 @@ func unlinkARM64(code []byte, entry uintptr) map[int]uintptr {
 		word, next, here := words.Uint32(code[at:]), words.Uint32(code[at+4:]), entry+uintptr(at)
 		switch {
 		case word>>26 == 0b100101: // BL
-			references[at] = here + uintptr(int32(word<<6)>>4) //nolint:gosec // a signed offset
+			references[at] = here + uintptr(int32(word<<6)>>4)
 			words.PutUint32(code[at:], 0)
 		case word&0x9f000000 == 0x90000000: // ADRP has the page, and the next instruction the offset
 			if next>>22 == 0b1001000100 { // ADD
-				pages := int32(word>>5<<13|word>>29&3<<11) >> 11                            //nolint:gosec // a signed offset
-				references[at] = here&^0xfff + uintptr(pages)<<12 + uintptr(next>>10&0xfff) //nolint:gosec // it wraps around as intended
+				pages := int32(word>>5<<13|word>>29&3<<11) >> 11                           
+				references[at] = here&^0xfff + uintptr(pages)<<12 + uintptr(next>>10&0xfff)
 			}
 			words.PutUint64(code[at:], uint64(next&^(0xfff<<10)))
 		}

@@ -143,7 +143,7 @@ func (c *Checker) replayWith(ctx context.Context, w *registered, baseline *Run, 
 // replay returns a Run that is over.
 func (c *Checker) replay(ctx context.Context, w *registered, s *journal.Snapshot) (*Run, error) {
 	r := newRun(s)
-	defer context.AfterFunc(c.unwinding, r.release)
+	defer func() { context.AfterFunc(c.unwinding, r.release) }()
 	sdk, err := c.enter(r)
 	if err != nil {
 		return nil, err

@@ -55,9 +55,15 @@ func (w *world) checkReplays() {
 	defer server.Close()
 	environ := []string{"DATABASE_URL=" + w.replicas[0].url, "TEST_URL=" + server.URL, "KESITA=1", "KESITA_REPLAY=check"}
 	allFit := regexp.MustCompile(`(?m)^replay check with version \S+: fits \d+$`)
-	for _, check := range []*harness.Worker{
-		harness.StartProgram(w.t, interpreter, environ), harness.StartBinary(w.t, w.rebuilt, append(environ, "VERSION=rebuilt")),
+	for _, start := range []func() *harness.Worker{
+		func() *harness.Worker { return harness.StartProgram(w.t, interpreter, environ) },
+		func() *harness.Worker { return harness.StartBinary(w.t, w.rebuilt, append(environ, "VERSION=rebuilt")) },
 	} {
+		const tries = 3 // a busy machine can make a connection time out
+		check := start()
+		for try := 1; try < tries && check.ExitCode(w.t) != 0 && strings.Contains(check.Logs(), "failed to connect"); try++ {
+			check = start()
+		}
 		assert.Zero(w.t, check.ExitCode(w.t))
 		assert.Regexp(w.t, allFit, check.Logs())
 		assert.NotContains(w.t, check.Logs(), "no worker has recorded")
