@@ -131,6 +131,12 @@ func newAdoptedApp(config dbos.Config, options []Option, logger *slog.Logger) (*
 		StepAfter: func(ctx context.Context, id string, step int) (int, string, error) {
 			return r.journal.StepAfter(ctx, id, step)
 		},
+		MayEndEarly: func(ctx context.Context, id string, step int) (bool, error) {
+			return r.journal.MayEndEarly(ctx, id, step)
+		},
+		AwaitedAt: func(ctx context.Context, id string, step int, awaited string, limited bool) (bool, bool, error) {
+			return r.journal.AwaitedAt(ctx, id, step, awaited, limited)
+		},
 		Unfinished: func(ctx context.Context, ids []string) ([]string, error) { return r.journal.Unfinished(ctx, ids) },
 	})
 	a.waits = plain.NewWaits(r.config.Timing, r.log, r.noteWaits)
@@ -404,6 +410,9 @@ func (a *adoptedApp) declareWorkflows(ctx context.Context) error {
 		}
 	}
 	if err := r.journal.NoteSDKWorkflows(ctx, slices.Sorted(maps.Keys(registered))); err != nil {
+		return err
+	}
+	if err := r.journal.NoteSDKProcess(ctx, a.queues()); err != nil {
 		return err
 	}
 	return r.journal.NoteRecoveryLimits(ctx, limits)

@@ -265,7 +265,7 @@ func plainChanges() []change {
 			"doubtful", "lacks a recorded field", false, 3,
 		},
 		{"message-ignored", calls(message[string]("secret", true), recvGo), calls(message[int](0, true), recvGo), nil, "doubtful", "would go unnoticed", false, 3},
-		{"field-behind-lock", locking(bill), locking(returning("bill", renamedTotal{})), nil, "doubtful", "stands still", false, 2},
+		{"field-behind-lock", locking(bill), locking(returning("bill", renamedTotal{})), nil, "doubtful", "lacks a recorded field", false, 2},
 		{"anonymous", calls(anonymous, recvGo), calls(anonymous, recvGo), nil, "doubtful", "anonymous function", false, 2},
 		{"reads-outside", calls(retries, recvGo), calls(retries, recvGo), nil, "doubtful", "outside a step", false, 1},
 	}

@@ -33,8 +33,7 @@ func (y *diary) family(next func(ctx dbos.Context, child dbos.Workflow[string, s
 	}
 }
 
-// The parent's wait ends on the old worker after the parent has moved.
-func TestPlainDrain_AParentThatMovesWhileItWaitsDoesNotCancelItsChildsStep(t *testing.T) {
+func TestPlainDrain_AParentThatWakesDuringItDoesNotCancelItsChildsStep(t *testing.T) {
 	t.Parallel()
 	waits := map[string]func(ctx dbos.Context, child dbos.Workflow[string, string]) error{
 		"for a child": func(ctx dbos.Context, child dbos.Workflow[string, string]) error {
@@ -61,13 +60,12 @@ func TestPlainDrain_AParentThatMovesWhileItWaitsDoesNotCancelItsChildsStep(t *te
 			parent := old.start(t, fn, "parent")
 			y.await(t, "slow/1", "quick/2")
 			drained := inBackground(t, o, old.id(), old.drain)
-			o.AwaitStatus(t, "ENQUEUED", "parent")
+			drainable(t, d, "peer", y.family(wait))
 			y.open("quick/2")
 			o.Await(t, "1", `select count(*) from dbos.workflow_status where name = 'child' and status = 'SUCCESS'`)
 			time.Sleep(3 * time.Second / 2) //nolint:forbidigo // nothing must happen, and a handle polls once a second
 			y.open("slow/1")
 			require.NoError(t, <-drained)
-			drainable(t, d, "peer", y.family(wait))
 			require.Equal(t, "peer", resultOf(t, parent))
 			require.Equal(t, []string{"old"}, y.workers("slow/1"))
 		})
@@ -95,8 +93,8 @@ func TestDrain_AParentOfOurAPIDoesNotCancelTheStepOfAPlainChild(t *testing.T) {
 	harness.Submit(t, d, orders, "shop.order", "parent")
 	y.await(t, "slow/1", "parent/1")
 	drained := inBackground(t, o, old.id(), old.drain)
-	y.open("parent/1")
 	start("peer")
+	y.open("parent/1")
 	y.await(t, "parent/2")
 	y.open("slow/1")
 	require.NoError(t, <-drained)
@@ -123,10 +121,9 @@ func TestPlainDrain_AParallelStepThatNobodyAwaitsIsNotLost(t *testing.T) {
 	handle := old.start(t, fn, "one")
 	y.await(t, "charge")
 	drained := inBackground(t, o, old.id(), old.drain)
+	drainable(t, d, "peer", notifies)
 	y.open("charge")
 	require.NoError(t, <-drained)
-	require.Equal(t, "ENQUEUED", o.Status(t, "one"))
-	drainable(t, d, "peer", notifies)
 	require.Equal(t, "old", resultOf(t, handle))
 	y.await(t, "notify")
 	require.Equal(t, []string{"peer"}, y.workers("notify"))
@@ -152,10 +149,9 @@ func TestPlainDrain_AParallelStepThatAWorkflowOfOurAPILeavesBehindIsNotLost(t *t
 	harness.Submit(t, d, orders, "shop.order", "one")
 	y.await(t, "charge")
 	drained := inBackground(t, o, old.id(), old.drain)
+	start("peer")
 	y.open("charge")
 	require.NoError(t, <-drained)
-	require.Equal(t, "ENQUEUED", o.Status(t, "one"))
-	start("peer")
 	o.AwaitStatus(t, "SUCCESS", "one")
 	y.await(t, "notify")
 	require.Equal(t, []string{"peer"}, y.workers("notify"))

@@ -128,13 +128,12 @@ func TestDrain_StepsFinishAndEachWorkflowMovesOnAtItsNextStep(t *testing.T) {
 	stopped := inBackground(t, o, old.id(), old.stop)
 
 	harness.Submit(t, d, orders, "shop.order", "new")
-	y.open("early/1")
-	o.AwaitStatus(t, "ENQUEUED", "early")
 	o.Await(t, "true", renewed, old.id(), hurried().Blind().Milliseconds())
 	require.False(t, old.condemned(), "the watchdog expects no scan and no probe")
 	require.Equal(t, "0", o.Text(t, attemptsOf, "new"), "nothing is claimed")
 
 	launch(t, config(d), y.twoSteps("peer"))
+	y.open("early/1")
 	awaitAll(t, o, "SUCCESS", "early", "new")
 	require.Empty(t, stopped, "the peer did not wait for the other step")
 	y.open("late/2")
@@ -173,8 +172,8 @@ func TestDrain_NeitherARetryNorAWaitInTheSDKHoldsItUp(t *testing.T) {
 
 	require.NoError(t, r.Drain(t.Context()))
 	require.Equal(t, "ENQUEUED", o.Status(t, "retries"))
-	require.Equal(t, "ENQUEUED", o.Status(t, "waits"))
 	require.NoError(t, r.stop(t.Context()))
+	require.Equal(t, "ENQUEUED", o.Status(t, "waits"))
 	require.Equal(t, "0", o.Steps(t, "retries"))
 	require.False(t, sawError.Load())
 }

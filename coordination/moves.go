@@ -3,7 +3,9 @@ package coordination
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/kesita/platform/coordination/event"
@@ -19,13 +21,18 @@ type moves struct {
 	survey replay.Survey
 	// left has the mark of each workflow that does not fit, so that it is checked again only if its history changes.
 	left map[string]string
+	// resumed has the IDs of the workflows whose replays stood still and have gone on since, as behind a lock that
+	// real work held. They are checked again.
+	resumed sync.Map
 	// listings are how long it took to look for work the last two times.
 	listings [2]time.Duration
 }
 
+func (r *Runtime) movesWork() bool { return r.settings.Replay.WorkersMove && !r.settings.Earlier }
+
 // newMoves returns the loop, or no service if this worker moves nothing.
 func (r *Runtime) newMoves() []loop.Service {
-	if !r.settings.Replay.WorkersMove || r.settings.Earlier {
+	if !r.movesWork() {
 		return nil
 	}
 	m := &moves{r: r}
@@ -48,8 +55,10 @@ func (m *moves) runOnce(ctx context.Context) error {
 			return err
 		}
 		m.survey, m.survey.Move = survey, r.journal.MoveToVersion
+		survey.Checker.Resumed = func(workflowID string) { m.resumed.Store(workflowID, true) }
 	}
 	findings, err := m.survey.Run(ctx, list)
+	left := map[string]string{}
 	for _, f := range findings {
 		attrs := []slog.Attr{slog.String("workflow_id", f.WorkflowID), slog.String("from_version", f.Version)}
 		switch f.Move {
@@ -57,9 +66,15 @@ func (m *moves) runOnce(ctx context.Context) error {
 		case journal.Moved:
 			r.log.Info(ctx, event.Recovery, event.WorkflowMoved, attrs...)
 		default:
-			m.left[f.WorkflowID] = f.Mark
+			left[f.WorkflowID] = f.Mark
 			r.log.Warn(ctx, event.Recovery, event.WorkflowNotMoved, append(attrs, slog.String("verdict", string(f.Verdict)), slog.String("fault", f.Reason))...)
 		}
+	}
+	if len(left) > 0 {
+		if err := r.journal.NoteMoves(ctx, r.settings.Replay.Kept, slices.Collect(maps.Keys(left))); err != nil {
+			return err
+		}
+		maps.Copy(m.left, left)
 	}
 	return err
 }
@@ -89,7 +104,7 @@ func (m *moves) candidates(ctx context.Context) ([]journal.Versioned, error) {
 		return nil, err
 	}
 	for id, mark := range marks {
-		if mark != m.left[id] {
+		if _, again := m.resumed.LoadAndDelete(id); again || mark != m.left[id] {
 			delete(marks, id)
 		}
 	}

@@ -316,8 +316,15 @@ func TestDiscard_ARunThatIgnoresItsErrorsIsReplacedAndEndsNoProcess(t *testing.T
 			if c.queued {
 				options = append(options, dbos.WithQueue(queue))
 			}
+			var slot sync.Mutex
+			try := func(ctx dbos.Context) error {
+				slot.Lock()
+				err := c.try(a, ctx)
+				slot.Unlock()
+				return err
+			}
 			order := func(ctx dbos.Context, _ string) (string, error) {
-				for ctx.Err() == nil && c.try(a, ctx) != nil {
+				for ctx.Err() == nil && try(ctx) != nil {
 					<-time.After(20 * time.Millisecond)
 				}
 				return "charged", nil
@@ -343,6 +350,27 @@ func TestDiscard_TheHandleOfARunThatGivesUpLateGetsTheResult(t *testing.T) {
 		return "given up", nil
 	}
 	require.Equal(t, "charged", resultOf(t, a.launch(t, order).start(t, order, "one")))
+}
+
+func TestDiscard_ARunThatGivesUpBesideTheNextOneDoesNotDisturbIt(t *testing.T) {
+	t.Parallel()
+	d := fixture.Copy(t)
+	a, o, open := openPlain(t, sdkConfig(d), coordination.WithTiming(patient())), harness.Watch(t, d), make(chan struct{})
+	order := func(ctx dbos.Context, _ string) (string, error) {
+		for a.cutStep(ctx) != nil {
+			if <-time.After(20 * time.Millisecond); a.runs("work") > 0 {
+				return "given up", nil
+			}
+		}
+		return "charged", a.step(ctx, "work", func(context.Context) error { <-open; return nil })
+	}
+	handle := a.launch(t, order).start(t, order, "one")
+	harness.Await(t, "the second run works", func() bool { return a.runs("work") == 1 })
+	outlastStrayCheck(t, a, o)
+	require.Equal(t, "PENDING", o.Status(t, "one"))
+	close(open)
+	require.Equal(t, "charged", resultOf(t, handle))
+	require.Equal(t, 1, a.runs("work"))
 }
 
 func TestDiscard_NoRunGoesOnPollingForItsWorkflow(t *testing.T) {

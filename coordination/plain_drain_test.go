@@ -29,6 +29,17 @@ func drainable(t *testing.T, d *fixture.Database, name string, of script) (*plai
 	return a.launch(t, fn), fn
 }
 
+// idlePeer launches a peer that claims the workflow "order", and does nothing with it.
+func idlePeer(t *testing.T, d *fixture.Database) *plainApp {
+	t.Helper()
+	return openPlain(t, sdkConfig(d)).launch(t, untilTheEnd)
+}
+
+func untilTheEnd(ctx dbos.Context, _ string) (string, error) {
+	<-ctx.Done()
+	return "", ctx.Err()
+}
+
 func (a *plainApp) drain(context.Context) error { return coordination.Drain(a.sdk) }
 
 // plainSteps runs the named steps, and returns the worker that ran the last.
@@ -56,11 +67,10 @@ func TestPlainDrain_StepsFinishAndHandlesGetThePeersResults(t *testing.T) {
 	y.await(t, "direct/1", "queued/1", "late/2")
 	drained := inBackground(t, o, old.id(), old.drain)
 
+	drainable(t, d, "peer", y.twoPlainSteps)
 	request := old.start(t, fn, "request")
 	y.open("direct/1")
 	y.open("queued/1")
-	awaitAll(t, o, "ENQUEUED", "direct", "queued", "request")
-	drainable(t, d, "peer", y.twoPlainSteps)
 	for _, handle := range []dbos.WorkflowHandle[string]{direct, queued, request} {
 		require.Equal(t, "peer", resultOf(t, handle))
 		require.Equal(t, "1", o.Text(t, attemptsOf, handle.GetWorkflowID()))
@@ -80,7 +90,7 @@ func TestPlainDrain_StepsFinishAndHandlesGetThePeersResults(t *testing.T) {
 	require.NotContains(t, old.log.text(), `"level":"ERROR"`)
 }
 
-func TestPlainDrain_WorkflowsThatOnlyWaitMoveAtOnce(t *testing.T) {
+func TestPlainDrain_WorkflowsThatOnlyWaitDoNotHoldItUpAndMoveWhenTheyWake(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)
@@ -111,16 +121,14 @@ func TestPlainDrain_WorkflowsThatOnlyWaitMoveAtOnce(t *testing.T) {
 	}
 	o.Await(t, "4", `select count(*) from workflow_coordination.waiting_claim`)
 	require.NoError(t, coordination.Drain(old.sdk))
-	require.Equal(t, "0", o.Text(t, claimsOf, old.id()))
 
 	peer, _ := drainable(t, d, "peer", waits)
-	o.Await(t, "4", claimsOf, peer.id())
 	require.NoError(t, dbos.Send(old.sdk, "message", "yes", "answer"))
 	require.Equal(t, "yes peer", resultOf(t, handles["message"]))
 	require.Equal(t, "yes peer", resultOf(t, handles["event"]))
-	require.Equal(t, "yes peer peer", resultOf(t, handles["handle"]))
+	require.Equal(t, "yes peer old", resultOf(t, handles["handle"]), "it has no further step")
 	require.NoError(t, dbos.Shutdown(old.sdk, time.Minute))
-	require.Equal(t, "PENDING", o.Status(t, "sleep"))
+	o.Await(t, "1", claimsOf, peer.id())
 	require.Equal(t, "1", o.Text(t, attemptsOf, "sleep"))
 }
 
@@ -148,16 +156,15 @@ func TestPlainDrain_ParallelStepsFinishAndNoOtherBegins(t *testing.T) {
 		old.start(t, fn, id)
 	}
 	harness.Await(t, "all steps run", func() bool { return len(y.workers("main")) == count && len(y.workers("parallel")) == count })
+	drainable(t, d, "peer", both)
 	drained := inBackground(t, o, old.id(), old.drain)
 	y.open("main")
 	o.Await(t, "25", `select count(*) from dbos.operation_outputs where function_name = 'main'`)
 	requireLasting(t, o, 3*timing.DrainPoll, "25", claimsOf, old.id())
 	y.open("parallel")
 	require.NoError(t, <-drained)
-	require.Equal(t, "0", o.Text(t, `select count(*) from dbos.workflow_events`))
-
-	drainable(t, d, "peer", both)
 	awaitAll(t, o, "SUCCESS", ids...)
+	require.Equal(t, `"peer"`, o.Text(t, `select string_agg(distinct convert_from(decode(value, 'base64'), 'UTF8'), ' ') from dbos.workflow_events`))
 	require.Len(t, y.workers("parallel"), count)
 	require.Len(t, y.workers("main"), count)
 	require.NotContains(t, y.workers("next"), "old")
@@ -189,7 +196,8 @@ func TestPlainDrain_AParentThatMovesDoesNotCancelItsChildsStep(t *testing.T) {
 	drained := inBackground(t, o, old.id(), old.drain)
 	drainable(t, d, "peer", family)
 	y.open("parent/1")
-	y.await(t, "parent/2")
+	o.Await(t, "2", `select count(*) from dbos.operation_outputs where workflow_uuid = 'parent'`)
+	requireLasting(t, o, 5*timing.DrainPoll, "2", claimsOf, old.id())
 	y.open("child/1")
 	require.NoError(t, <-drained)
 	require.Equal(t, "peer", resultOf(t, parent))
@@ -223,11 +231,12 @@ func TestPlainDrain_ATransactionCommitsAndTheNextDoesNotBegin(t *testing.T) {
 		}
 		a.launch(t, books).start(t, books, "one")
 		y.await(t, "book")
+		peer := idlePeer(t, d)
 		drained := inBackground(t, o, a.id(), a.drain)
 		y.open("book")
 		require.NoError(t, <-drained)
 		require.NoError(t, dbos.Shutdown(a.sdk, time.Minute))
-		require.Equal(t, "ENQUEUED", o.Status(t, "one"))
+		o.Await(t, "1", claimsOf, peer.id())
 		require.Equal(t, "1", o.Steps(t, "one"))
 		require.Equal(t, "1", o.Text(t, `select count(*) from note`))
 		require.Empty(t, y.workers("ship"))
@@ -258,10 +267,11 @@ func TestPlainDrain_AStepThatEndedWithoutACheckpointDoesNotHoldItUp(t *testing.T
 	a.start(t, fn, "unencodable")
 	a.start(t, fn, "interrupted")
 	y.await(t, "unencodable", "interrupted")
+	peer := idlePeer(t, d)
 	drained := inBackground(t, o, a.id(), a.drain)
 	y.open("unencodable")
 	y.open("interrupted")
-	awaitAll(t, o, "ENQUEUED", "unencodable", "interrupted")
+	o.Await(t, "2", claimsOf, peer.id())
 	require.NoError(t, <-drained)
 	require.Empty(t, y.workers("compensate"))
 }
@@ -280,18 +290,19 @@ func TestPlainDrain_BeginsWhenTheContextOfNewContextEnds(t *testing.T) {
 	fn := y.twoPlainSteps(a, "old")
 	a.launch(t, fn).start(t, fn, "one")
 	y.await(t, "one/1")
+	peer := idlePeer(t, d)
 	drained := inBackground(t, o, dbos.GetExecutorID(a.sdk), func(ctx context.Context) error { signal(); return a.drain(ctx) })
 	require.NoError(t, a.sdk.Err())
 	y.open("one/1")
 	require.NoError(t, <-drained)
 	<-a.sdk.Done()
 	require.NoError(t, dbos.Shutdown(a.sdk, time.Minute))
-	require.Equal(t, "ENQUEUED", o.Status(t, "one"))
+	o.Await(t, "1", claimsOf, peer.id())
 	require.Equal(t, "1", o.Steps(t, "one"))
 }
 
-// The first caller that finds the worker empty ends the SDK's context. That releases the held run, which
-// the other callers must not mistake for a running step.
+// The first caller that finds the worker empty ends the SDK's context. The other callers must not mistake
+// the run that is still cleaning up for a running step.
 func TestPlainDrain_EveryCallerLearnsThatItSucceeded(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
@@ -311,6 +322,7 @@ func TestPlainDrain_EveryCallerLearnsThatItSucceeded(t *testing.T) {
 	}
 	a.launch(t, fn).start(t, fn, "one")
 	y.await(t, "one/1")
+	idlePeer(t, d)
 	signal()
 	results := make([]<-chan error, 32)
 	for i := range results {
@@ -326,9 +338,9 @@ func TestPlainDrain_ThatAShutdownInterruptsReportsOnlyRunningSteps(t *testing.T)
 	t.Parallel()
 	d := fixture.Copy(t)
 	o, y, checked := harness.Watch(t, d), newDiary("held/1"), make(chan struct{})
-	a, fn := drainable(t, d, "only", func(*plainApp, string) dbos.Workflow[string, string] {
+	a, fn := drainable(t, d, "only", func(a *plainApp, _ string) dbos.Workflow[string, string] {
 		return func(ctx dbos.Context, id string) (string, error) {
-			defer func() { <-checked }() // stands for a slow clean-up
+			defer func() { a.count("clean-up"); <-checked }() // stands for a slow clean-up
 			if id == "held" {
 				return y.plainSteps(ctx, "only", "held/1", "held/2")
 			}
@@ -344,12 +356,13 @@ func TestPlainDrain_ThatAShutdownInterruptsReportsOnlyRunningSteps(t *testing.T)
 	a.start(t, fn, "held")
 	a.start(t, fn, "stubborn")
 	y.await(t, "held/1", "stubborn")
+	idlePeer(t, d)
 	results := make([]<-chan error, 32)
 	for i := range results {
 		results[i] = inBackground(t, o, a.id(), a.drain)
 	}
 	y.open("held/1")
-	o.AwaitStatus(t, "ENQUEUED", "held")
+	harness.Await(t, "the run has got its error", func() bool { return a.runs("clean-up") == 1 })
 	stopped := make(chan error, 1)
 	go func() { stopped <- dbos.Shutdown(a.sdk, time.Minute) }()
 	for _, drained := range results {

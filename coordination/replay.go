@@ -142,6 +142,7 @@ func (r *Runtime) openMover(ctx context.Context) (*Runtime, error) {
 // newSurvey returns a survey with the workflows that are registered now. exited is replay.Config.Exited.
 func (r *Runtime) newSurvey(ctx context.Context, exited <-chan struct{}) (replay.Survey, error) {
 	config := replay.Config{SDK: r.sdk, Sandbox: r.sandbox, Managed: r.host.Knows, Exited: exited, NoProbes: r.settings.Replay.AcceptDoubts}
+	config.Fence = r.fence
 	config.Serializer, config.Queues = r.mode.sdkConfig().Serializer, r.mode.queues()
 	checker, err := replay.NewChecker(ctx, config)
 	return replay.Survey{Checker: checker, Journal: r.journal, AcceptDoubts: r.settings.Replay.AcceptDoubts}, err

@@ -166,7 +166,7 @@ func TestTheReplayCheckJudgesEachChangeBesideARunningWorker(t *testing.T) {
 
 	same := d.replay(t, "v-1", before, "KESITA_REPLAY=check")
 	for _, c := range d.changes {
-		if word, line := same.line(c.name); !slices.Contains([]string{"anonymous", "reads-outside", "message-ignored", "field-behind-lock"}, c.name) {
+		if word, line := same.line(c.name); !slices.Contains([]string{"anonymous", "reads-outside", "message-ignored"}, c.name) {
 			assert.Equal(t, "fits", word, line)
 		}
 	}
@@ -174,10 +174,14 @@ func TestTheReplayCheckJudgesEachChangeBesideARunningWorker(t *testing.T) {
 	require.Equal(t, was, d.o.Text(t, digest))
 }
 
+// anotherExecutable makes the workers so far seem to have had other code. In a test, all have the same executable.
+const anotherExecutable = `update workflow_coordination.sdk_workflows set executable = 'earlier'`
+
 func TestChangedCodeIsSetAsideAndContinuesWithCodeThatFits(t *testing.T) {
 	t.Parallel()
 	d, old := deploy(t, slices.DeleteFunc(append(plainChanges(), managedChanges()...), func(c change) bool { return !c.parks }))
 	require.NoError(t, dbos.Shutdown(old.sdk, time.Minute))
+	d.o.Exec(t, anotherExecutable)
 	const histories = `select string_agg(o::text, '' order by workflow_uuid, function_id) from dbos.operation_outputs o where workflow_uuid not like 'kesita-%'`
 	was := d.o.Text(t, histories)
 

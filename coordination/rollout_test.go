@@ -1,112 +1,29 @@
 package coordination_test
 
 import (
-	"context"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/kesita/platform/coordination"
-	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/fixture"
 )
 
-// rollout is a database on which workers of one version come and go.
-type rollout struct {
-	*diary
-	d *fixture.Database
-	o *harness.Observer
-}
-
-// newRollout launches the worker "a", lets it begin the step one/1, and launches "b". Both then seem
-// to have started an hour ago, b a moment later.
-func newRollout(t *testing.T, drain time.Duration) (r rollout, a, b *worker) {
-	t.Helper()
-	d := fixture.Copy(t)
-	r = rollout{newDiary("one/1", "one/2"), d, harness.Watch(t, d)}
-	a = r.start(t, "a", drain)
-	harness.Submit(t, d, orders, "shop.order", "one")
-	r.await(t, "one/1")
-	b = r.start(t, "b", drain)
-	r.o.Exec(t, `update workflow_coordination.executor set registered_at = registered_at - interval '1 hour'`)
-	return r, a, b
-}
-
-// start launches a worker with the production timing, so that a reservation outlasts any delay of the test.
-func (r rollout) start(t *testing.T, name string, drain time.Duration) *worker {
-	t.Helper()
-	c := draining(r.d, drain)
-	c.Timing = timing.Production()
-	return launch(t, c, r.twoSteps(name))
-}
-
-// slow makes a worker unable to claim, without making it look stopped, until the returned function is called.
-func (r rollout) slow(t *testing.T, w *worker) (resume func()) {
-	t.Helper()
-	r.d.Exec(t, r.d.OwnerURL, `create function shop.refuse() returns trigger language plpgsql as 'begin return null; end';
-		create trigger a_slow_worker before update on dbos.workflow_status for each row
-			when (new.executor_id = '`+w.id()+`' and new.workflow_uuid = 'one') execute function shop.refuse()`)
-	return func() { r.d.Exec(t, r.d.OwnerURL, `drop function shop.refuse cascade`) }
-}
-
-// requireUnclaimed gives the workers that may not claim the workflow time to poll for it.
-func (r rollout) requireUnclaimed(t *testing.T) {
-	t.Helper()
-	r.o.AwaitStatus(t, "ENQUEUED", "one")
-	requireLasting(t, r.o, timing.Production().QueuePoll*3/2, "ENQUEUED", `select status from dbos.workflow_status where workflow_uuid = 'one'`)
-}
-
-func TestRollout_AStepThatWasCutOffGoesToTheNewWorker(t *testing.T) {
-	t.Parallel()
-	r, a, b := newRollout(t, 100*time.Millisecond)
-	resume := r.slow(t, r.start(t, "new", coordination.NoDrain))
-	require.NoError(t, a.stop(t.Context()))
-	r.requireUnclaimed(t)
-	resume()
-	harness.Await(t, "the step runs again", func() bool { return len(r.workers("one/1")) == 2 })
-	require.NoError(t, b.stop(t.Context()))
-	require.Equal(t, []string{"a", "new"}, r.workers("one/1"))
-}
-
-func TestRollout_AStepThatWasCutOffWaitsForAWorkerThatStartsAfterTheStop(t *testing.T) {
-	t.Parallel()
-	r, a, _ := newRollout(t, 100*time.Millisecond)
-	require.NoError(t, a.stop(t.Context()))
-	r.requireUnclaimed(t)
-	r.start(t, "new", coordination.NoDrain)
-	harness.Await(t, "the step runs again", func() bool { return len(r.workers("one/1")) == 2 })
-	require.Equal(t, []string{"a", "new"}, r.workers("one/1"))
-}
-
-func TestRollout_TheNextStepBeginsOnTheNewWorker(t *testing.T) {
-	t.Parallel()
-	r, a, _ := newRollout(t, longDrain)
-	resume := r.slow(t, r.start(t, "new", coordination.NoDrain))
-	stopped := inBackground(t, r.o, a.id(), a.stop)
-	r.open("one/1")
-	r.requireUnclaimed(t)
-	r.o.Exec(t, `update workflow_coordination.reservation set expires_at = 'infinity'`)
-	resume()
-	r.await(t, "one/2")
-	require.NoError(t, <-stopped)
-	require.Equal(t, []string{"new"}, r.workers("one/2"))
-	r.open("one/2")
-}
-
-func TestScaleDown_WorkGoesOnWithoutANewWorker(t *testing.T) {
+// The peer is older than the worker that stops, and no new one comes.
+func TestScaleDown_AStepThatWasCutOffIsClaimableAtOnce(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
-	y := newDiary("one/1")
-	a := launch(t, draining(d, 100*time.Millisecond, quickShutdown), y.twoSteps("a"))
+	o, y := harness.Watch(t, d), newDiary("one/1")
+	a := launch(t, draining(d, 100*time.Millisecond), y.twoSteps("a"))
 	harness.Submit(t, d, orders, "shop.order", "one")
 	y.await(t, "one/1")
-	launch(t, config(d), y.twoSteps("b"))
-	harness.Watch(t, d).Exec(t, `update workflow_coordination.executor set registered_at = registered_at - interval '1 hour'`)
-	require.NoError(t, a.stop(context.Background()))
-	harness.Await(t, "the step runs again", func() bool { return len(y.workers("one/1")) == 2 })
-	require.Equal(t, []string{"a", "b"}, y.workers("one/1"))
+	peer := d.Executor(t, time.Hour.Milliseconds())
+	o.Exec(t, `update workflow_coordination.executor set registered_at = registered_at - interval '1 hour' where executor_id = $1`, peer)
+	require.NoError(t, a.stop(t.Context()))
+	claimed, err := d.As(t, peer).Exec(t.Context(), `update dbos.workflow_status set status = 'PENDING', executor_id = $1 where workflow_uuid = 'one'`, peer.String())
+	require.NoError(t, err)
+	require.EqualValues(t, 1, claimed.RowsAffected(), "a claim that is skipped holds up the whole queue")
 }
 
 // All four slots are taken by a version that has no worker: two by claims, and two by workflows that

@@ -131,9 +131,8 @@ type drain struct {
 	empty  chan struct{}
 	// unrun has the time since which each claim has had no run in this process.
 	unrun map[string]time.Time
-	// begun is set when the worker has stopped claiming and beginning steps. ranOut is set when steps
-	// have outlasted the drain.
-	begun, ranOut atomic.Bool
+	// begun is set when the worker has stopped claiming.
+	begun atomic.Bool
 	// began is when the stop was requested. It is written inside noted.
 	began                     time.Time
 	noted, starting, reported sync.Once

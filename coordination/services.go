@@ -63,8 +63,8 @@ func (r *Runtime) declare(ctx context.Context) (queues []string, err error) {
 	return queues, nil
 }
 
-// declareRole records the schedules that the worker fires, its retention period, and whether it is
-// kept for earlier work.
+// declareRole records the schedules that the worker fires, its retention period, and whether it
+// moves earlier work or is kept for it.
 func (r *Runtime) declareRole(ctx context.Context) error {
 	var schedules []string
 	var definitions []journal.ScheduleDefinition
@@ -76,6 +76,11 @@ func (r *Runtime) declareRole(ctx context.Context) error {
 	}
 	if err := r.journal.DefineSchedules(ctx, definitions); err != nil {
 		return err
+	}
+	if r.movesWork() {
+		if err := r.journal.NoteMoves(ctx, r.settings.Replay.Kept, nil); err != nil {
+			return err
+		}
 	}
 	return r.journal.DeclareRole(ctx, r.settings.Earlier)
 }

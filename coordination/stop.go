@@ -1,6 +1,7 @@
 package coordination
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -26,14 +27,17 @@ func Drain(sdk context.Context) error {
 }
 
 // Drain lets the running steps finish before a shutdown. From this call on, the worker is not ready
-// and claims nothing. It hands each workflow over to its peers when the workflow reaches its next
-// step, or at once if it only waits. A workflow that has no further step ends here. The worker keeps
-// its lease, and its pools keep working. No workflow loses an attempt, even if the process is killed.
+// and claims nothing. When a workflow reaches its next step, it is handed over if a live peer can
+// continue it. Otherwise it runs on here. The worker keeps its lease, and its pools keep working. No
+// workflow loses an attempt, even if the process is killed.
 //
-// Drain returns nil as soon as no step is running. It returns an error that matches [ErrNotDrained]
-// when [Config.DrainTime] (15 s) has passed since the first call, when ctx ends, or when the watchdog
-// trips. If the drain is switched off or the worker was never launched, Drain does nothing.
-// It does not wait for the step of a workflow that has been cancelled.
+// Drain returns nil as soon as no step is running or about to begin. It does not wait for a workflow that
+// is waiting, that has been outside any step for 2 s, or that has been cancelled. The exception is a
+// dbos.Sleep that ends within the drain time, in a workflow that no peer can continue.
+//
+// Drain also returns when [Config.DrainTime] (15 s) has passed since the first call, or when ctx ends. If a
+// step is still running then, or if the watchdog trips, the error matches [ErrNotDrained]. If the drain is
+// switched off or the worker was never launched, Drain does nothing.
 //
 // A drain cannot be undone, so shut the worker down afterwards. [Runtime.Shutdown] drains by itself,
 // but dbos.Shutdown does not. Drain is safe for concurrent use once the worker is launched.
@@ -54,12 +58,11 @@ func (r *Runtime) Drain(ctx context.Context) error {
 	case <-r.sdk.Done():
 	case <-ctx.Done():
 	}
-	busy := r.busy()
+	busy := r.count(plain.Working)
 	if busy == 0 {
 		return nil
 	}
 	if r.sdk.Err() == nil {
-		d.ranOut.Store(true)
 		d.reported.Do(func() {
 			r.log.Warn(ctx, event.Shutdown, event.DrainTimedOut, d.elapsed(), slog.Int("workflows", busy))
 		})
@@ -69,6 +72,21 @@ func (r *Runtime) Drain(ctx context.Context) error {
 
 func (d *drain) elapsed() slog.Attr {
 	return slog.Int64("drain_ms", time.Since(d.began).Milliseconds())
+}
+
+// drainLeft returns how much of the drain time is left.
+func (r *Runtime) drainLeft() time.Duration { return r.settings.drain - time.Since(r.drain.began) }
+
+// runsOn reports whether a draining worker lets a workflow begin a step, after this pause. It does while the drain
+// time lasts, unless a peer is known to be able to continue the workflow.
+func (r *Runtime) runsOn(workflowID string, pause time.Duration) bool {
+	if pause >= r.drainLeft() {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(r.sdk, r.config.Timing.Statement)
+	defer cancel()
+	has, _ := r.journal.HasSuccessor(ctx, workflowID) // after an error, the step's own check of the lease decides
+	return !has
 }
 
 // duringDrain marks a background service that keeps running while the worker drains. All others
@@ -85,9 +103,9 @@ func (r *Runtime) beginDrain(ctx context.Context) bool {
 	}
 	r.drain.starting.Do(func() {
 		r.dispatch.Close()
-		r.host.Drain()
-		r.progress.Drain()
 		r.noteStop(ctx)
+		r.host.Drain()
+		r.progress.Drain(func(workflowID string) bool { return r.runsOn(workflowID, 0) })
 		r.drain.begun.Store(true)
 		go r.stopClaiming(context.WithoutCancel(ctx))
 	})
@@ -143,35 +161,46 @@ func (r *Runtime) returnReadyClaims(ctx context.Context) (empty bool) {
 	defer cancel()
 	claims, err := r.journal.OwnClaims(limited)
 	if err != nil {
-		return r.busy() == 0
+		return r.count(plain.Moving) == 0
 	}
-	leaving := r.readyClaims(claims)
+	leaving, idle := r.sortClaims(claims)
 	stop, _ := r.handBack(ctx, leaving) // the next check tries again
-	return len(stop.Quiet) == len(claims)
+	if len(stop.Quiet)+len(idle) < len(claims) {
+		return false
+	}
+	if len(idle) == 0 || !r.drain.begun.Load() {
+		return true
+	}
+	due, _ := r.journal.AnyDue(limited, idle, r.config.Timing.LeaseCheck, r.drainLeft())
+	return !due
 }
 
-// readyClaims returns the claims whose workflows can be handed over. A claim that has no run must have had
-// none for a while, because the SDK takes a run off its list just before it records the outcome.
-func (r *Runtime) readyClaims(claims []journal.Claim) (workflowIDs []string) {
-	standing, before := r.standing(), r.drain.unrun
+// sortClaims returns the claims that can be handed over, and those whose runs are not worth waiting for.
+//
+// It ends each plain run that is held. Its workflow leaves only once its function has returned, so that what
+// the function does about the error comes before anything that a peer does. Any other claim that has no run
+// must have had none for a while, because the SDK takes a run off its list just before it records the outcome.
+func (r *Runtime) sortClaims(claims []journal.Claim) (leaving, idle []string) {
+	standing, managed, before := r.standing(), r.host.Active(), r.drain.unrun
 	r.drain.unrun = map[string]time.Time{}
 	for _, claim := range claims {
 		id := claim.WorkflowID
-		if at, runs := standing[id]; runs {
-			if at == plain.Resting && r.drain.begun.Load() {
-				workflowIDs = append(workflowIDs, id)
+		_, isManaged := managed[id]
+		switch at, runs := standing[id]; {
+		case !runs:
+			r.drain.unrun[id] = cmp.Or(before[id], time.Now())
+			if r.fence.Latest(id).Ended() || time.Since(r.drain.unrun[id]) >= r.config.Timing.LeaseCheck {
+				leaving = append(leaving, id)
 			}
-			continue
-		}
-		since, known := before[id]
-		if !known {
-			since = time.Now()
-		}
-		if r.drain.unrun[id] = since; time.Since(since) >= r.config.Timing.LeaseCheck {
-			workflowIDs = append(workflowIDs, id)
+		case at == plain.Idling:
+			idle = append(idle, id)
+		case at == plain.Held && isManaged:
+			leaving = append(leaving, id)
+		case at == plain.Held:
+			r.letGo(id)
 		}
 	}
-	return workflowIDs
+	return leaving, idle
 }
 
 // handBack ends this process's runs of the workflows, and puts the workflows back into their queues.
@@ -179,17 +208,13 @@ func (r *Runtime) handBack(ctx context.Context, workflowIDs []string) (stop jour
 	if len(workflowIDs) == 0 {
 		return stop, nil
 	}
-	t := r.config.Timing
-	stop = journal.Stop{Workflows: workflowIDs, Since: time.Since(r.drain.began), CutOff: r.isStopping(), Preference: t.Scan}
-	if stop.CutOff && r.drain.ranOut.Load() {
-		stop.Wait = t.Drain()
-	}
+	stop = journal.Stop{Workflows: workflowIDs, CutOff: r.isStopping()}
 	for _, id := range workflowIDs {
 		if r.letGo(id) {
 			stop.Quiet = append(stop.Quiet, id)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, t.Statement)
+	ctx, cancel := context.WithTimeout(ctx, r.config.Timing.Statement)
 	defer cancel()
 	returned, err := r.journal.HandBack(ctx, stop)
 	if returned > 0 {
@@ -232,8 +257,13 @@ func (r *Runtime) standing() map[string]plain.Standing {
 	standing := r.progress.Standing()
 	delete(standing, r.journal.ProbeQueue())
 	working, held := r.host.Standing()
+	for _, run := range r.host.Between() {
+		if time.Since(run.Moved) < r.config.Timing.LeaseCheck {
+			standing[run.WorkflowID] = max(standing[run.WorkflowID], plain.Moving)
+		}
+	}
 	for _, id := range held {
-		standing[id] = max(standing[id], plain.Resting)
+		standing[id] = max(standing[id], plain.Held)
 	}
 	for _, id := range working {
 		standing[id] = plain.Working
@@ -241,13 +271,10 @@ func (r *Runtime) standing() map[string]plain.Standing {
 	return standing
 }
 
-// busy counts the runs that a drain has to wait for. Once the SDK's context has ended, only steps
-// count: the runs that were resting then return through their own code, and cannot begin another step.
-func (r *Runtime) busy() (n int) {
-	standing := r.standing()
-	ended := r.sdk.Err() != nil // read second, because the end may have changed the standings
-	for _, at := range standing {
-		if at == plain.Working || at == plain.Moving && !ended {
+// count returns the number of runs that are working, or have this standing.
+func (r *Runtime) count(also plain.Standing) (n int) {
+	for _, at := range r.standing() {
+		if at == plain.Working || at == also {
 			n++
 		}
 	}

@@ -97,7 +97,7 @@ func (r *Runtime) confirm(ctx context.Context, check func(context.Context) (time
 	for {
 		left, err := check(context.WithoutCancel(ctx))
 		switch {
-		case r.runs.fenceOf(ctx).Ended():
+		case r.runs.fenceOf(ctx).Ended(), r.fence.Barred():
 			return runfence.ErrEnded
 		case err == nil && left >= r.config.Timing.OutboundMinimum():
 			return ctx.Err()

@@ -41,7 +41,6 @@ const recordedSQL = `
 	insert into workflow_coordination.handover values ('subject', gen_random_uuid());
 	insert into workflow_coordination.misfit values ('subject', gen_random_uuid());
 	insert into workflow_coordination.waiting_claim values ('subject', gen_random_uuid(), 1);
-	insert into workflow_coordination.reservation values ('subject', gen_random_uuid(), true, now(), now(), now());
 	insert into workflow_coordination.takeover (workflow_id, lost_executor, cause, action, attempts, checkpoints) values ('subject', gen_random_uuid(), 'expired', '', 1, 0);
 	insert into workflow_coordination.set_aside (workflow_id, kind, reason, returned_at) values ('subject', 'held', 'lost_workers', now());
 	insert into workflow_coordination.failure (workflow_id, step, fault, step_number) values ('subject', 'charge', '', 2);

@@ -64,3 +64,23 @@ func (j *Journal) WasPutBack(ctx context.Context, workflowID string, step int) (
 	}
 	return was, nil
 }
+
+// MayEndEarly reports whether a workflow may end although it has not reached the checkpoint of step. It may if the
+// same executable recorded that checkpoint, because the code has then not changed, and if an operator has just
+// retried it while it was parked.
+func (j *Journal) MayEndEarly(ctx context.Context, workflowID string, step int) (may bool, err error) {
+	if err := j.control.QueryRow(ctx, runsQueries.Get("may_end_early"), j.executor, workflowID, step).Scan(&may); err != nil {
+		return false, fmt.Errorf("read moves of %s: %w", workflowID, err)
+	}
+	return may, nil
+}
+
+// AwaitedAt describes the workflow awaited, for which workflowID has waited at step without leaving a checkpoint.
+// quarantined says that its quarantine can have ended the wait, and ended that it is not running or queued now. limited
+// says that the wait has a timeout.
+func (j *Journal) AwaitedAt(ctx context.Context, workflowID string, step int, awaited string, limited bool) (quarantined, ended bool, err error) {
+	if err := j.control.QueryRow(ctx, runsQueries.Get("awaited_at"), workflowID, step, awaited, limited).Scan(&quarantined, &ended); err != nil {
+		return false, false, fmt.Errorf("read moves of %s: %w", awaited, err)
+	}
+	return quarantined, ended, nil
+}

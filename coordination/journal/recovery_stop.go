@@ -14,22 +14,35 @@ var stopSQL string
 type Stop struct {
 	// Workflows are their IDs. Quiet are those whose runs in this process can no longer write.
 	Workflows, Quiet []string
-	// Since is the time since the executor began to stop.
-	Since time.Duration
 	// CutOff means that the stop may have cancelled their steps.
 	CutOff bool
-	// Wait is how long they wait for a worker that replaces the executor, if they were cut off.
-	// Preference is how long after that only the newest workers may claim them.
-	Wait, Preference time.Duration
+	// Deprecated: Since, Wait and Preference have no effect.
+	Since, Wait, Preference time.Duration
 }
 
 // HandBack puts those of the workflows that this executor has claimed back into their queues, and
 // returns how many that were. They lose no attempt. It skips rows that another session has locked.
 func (j *Journal) HandBack(ctx context.Context, s Stop) (returned int, err error) {
-	err = j.control.QueryRow(ctx, runsQueries.Get("hand_back"), j.executor, s.Workflows, s.Quiet, s.Since.Milliseconds(), s.CutOff,
-		s.Wait.Milliseconds(), s.Preference.Milliseconds(), MaxAttempts, ClaimCeiling).Scan(&returned)
+	err = j.control.QueryRow(ctx, runsQueries.Get("hand_back"), j.executor, s.Workflows, s.Quiet, MaxAttempts, ClaimCeiling).Scan(&returned)
 	if err != nil {
 		return 0, fmt.Errorf("hand back workflows: %w", err)
 	}
 	return returned, nil
+}
+
+// HasSuccessor reports whether another live worker would claim the workflow if this executor handed it back.
+func (j *Journal) HasSuccessor(ctx context.Context, workflowID string) (has bool, err error) {
+	if err := j.control.QueryRow(ctx, runsQueries.Get("has_successor"), j.executor, workflowID).Scan(&has); err != nil {
+		return false, fmt.Errorf("look for a worker that can continue %s: %w", workflowID, err)
+	}
+	return has, nil
+}
+
+// AnyDue reports whether one of these waiting workflows has no successor and is about to go on. That is so if one of its
+// steps, sleeps or children has ended within the time before now, or if a sleep ends within the time after now.
+func (j *Journal) AnyDue(ctx context.Context, workflowIDs []string, before, after time.Duration) (due bool, err error) {
+	if err := j.control.QueryRow(ctx, runsQueries.Get("any_due"), j.executor, workflowIDs, before.Milliseconds(), after.Milliseconds()).Scan(&due); err != nil {
+		return false, fmt.Errorf("look for waits that end soon: %w", err)
+	}
+	return due, nil
 }

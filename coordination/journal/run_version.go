@@ -19,6 +19,15 @@ func (j *Journal) DeclareRole(ctx context.Context, earlier bool) error {
 	return nil
 }
 
+// NoteMoves records that this executor moves the work of all versions but kept to its own, and that the workflows in
+// left do not fit it. In a serial queue it then claims nothing that comes after other such work. Call it after Declare.
+func (j *Journal) NoteMoves(ctx context.Context, kept, left []string) error {
+	if _, err := j.control.Exec(ctx, runQueries.Get("note_moves"), j.executor, kept, left); err != nil {
+		return fmt.Errorf("record what this worker moves: %w", err)
+	}
+	return nil
+}
+
 // CurrentVersion returns the version for which new work is submitted, or "" if no worker has
 // launched yet. Every login may call it.
 func CurrentVersion(ctx context.Context, db Connection) (version string, err error) {

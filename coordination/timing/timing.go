@@ -289,8 +289,7 @@ func (t Timing) ConnectAny() time.Duration {
 	return 4 * t.Connect
 }
 
-// Drain is how long a stopping worker lets its steps finish by default. It is part of Shutdown. It is
-// also how long a step that was cancelled nevertheless waits for the worker's replacement.
+// Drain is how long a stopping worker lets its steps finish by default. It is part of Shutdown.
 // Production: 15 s.
 func (t Timing) Drain() time.Duration {
 	return t.Shutdown * 3 / 5

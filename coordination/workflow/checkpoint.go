@@ -10,6 +10,7 @@ import (
 
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/internal/codec"
+	"github.com/kesita/platform/coordination/internal/runfence"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/pgerr"
@@ -52,6 +53,9 @@ func (r *run) checkNextStep() error {
 	case r == nil || r.goroutine != r.caller() || r.inStep():
 		return errWrongCaller
 	case r.aborted() != nil:
+		if r.checking != nil {
+			r.checking.Stop() // it slows down code that ignores the error
+		}
 		return r.aborted()
 	case r.full != nil:
 		return r.full
@@ -172,6 +176,10 @@ func checkpointed[R any](r *run, name string, write func(number int) (journal.Re
 func (r *run) extend(number int, name string, write func(number int) (journal.Record, error)) (record journal.Record, err error) {
 	if r.checking != nil {
 		r.checking.Reach(number, name)
+		if w := r.past.Wait; w != nil && w.Step == number {
+			r.exitRun() // as when the wait began
+		}
+		return record, runfence.ErrEnded
 	}
 	if r.displacesWait(number) {
 		return record, r.abortOn(nameMismatch(number, name, undocumented.RecvStep))

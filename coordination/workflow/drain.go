@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// Drain keeps every run from beginning another step, or another try of a step. Call it once. A run
-// that gets that far is held until its workflow has been handed over.
+// Drain keeps every run from beginning another step, or another try of a step, unless
+// HostConfig.RunsOn allows it. Call it once. A run that gets that far is held until its workflow has been
+// handed over.
 func (h *Host) Drain() { close(h.draining) }
 
 // Standing returns the IDs of the workflows whose runs are in a step, and of those whose runs are
@@ -30,25 +31,33 @@ func (h *Host) Standing() (working, held []string) {
 func (r *run) holdIfDraining() error {
 	select {
 	case <-r.host.draining:
-		return r.awaitHandover()
+		if !r.runsOn(0) {
+			return r.awaitHandover()
+		}
 	default:
-		return nil
 	}
+	return nil
 }
 
-// pauseUnlessDraining is pause, for the time between two tries of a step. A peer can make the next
-// try, so a drain does not wait for it.
+func (r *run) runsOn(after time.Duration) bool {
+	return r.host.config.RunsOn != nil && r.host.config.RunsOn(r.WorkflowID, after)
+}
+
+// pauseUnlessDraining is pause, for the time between two tries of a step. If a peer can make the next
+// try, a drain does not wait for it.
 func (r *run) pauseUnlessDraining(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
+	end := time.Now().Add(d)
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
-	case <-r.host.draining:
-		return r.awaitHandover()
-	case <-timer.C:
+	case <-time.After(d):
 		return nil
+	case <-r.host.draining:
 	}
+	if !r.runsOn(time.Until(end)) {
+		return r.awaitHandover()
+	}
+	return pause(ctx, time.Until(end))
 }
 
 // awaitHandover ends the run's goroutine, as a wait does, once the workflow is being handed over.
@@ -66,9 +75,13 @@ func (r *run) awaitHandover() error {
 	}
 	select {
 	case <-r.fenceEnded:
+	case <-r.sdk.Done():
+	}
+	select {
+	case <-r.fenceEnded:
 		_ = r.abortOn(errReplaced)
 		runtime.Goexit()
-	case <-r.sdk.Done():
+	default:
 	}
 	return r.sdk.Err()
 }

@@ -52,6 +52,8 @@ type HostConfig struct {
 	// Succeeded is called in place of Left when a run has recorded its workflow's output without the
 	// SDK. It may be nil.
 	Succeeded func(workflowID string)
+	// RunsOn reports whether a workflow may begin a step after this pause, although the worker drains. It may be nil.
+	RunsOn func(workflowID string, pause time.Duration) bool
 	// Traces opens the spans of runs. It may be nil.
 	Traces *tracing.Runs
 }

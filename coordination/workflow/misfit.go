@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"runtime"
 	"strings"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
@@ -32,15 +31,12 @@ func (r *run) stopAtMisfit() {
 
 // metBySDK ends a run in which a call of the SDK has another name than its checkpoint.
 func (r *run) metBySDK(m undocumented.Mismatch) {
-	if m.MayBeTimeout() && r.timeouts.Add(1) <= undocumented.MostTimeouts {
+	if m.MayBeTimeout() && r.timeouts.Allow(m.Step) {
 		m.TimeOut()
 		return
 	}
 	_ = r.abortOn(nameMismatch(m.Step, m.Called, m.Recorded))
 	m.Conceal("this run of the workflow was given up")
-	if r.goroutine == r.caller() {
-		runtime.Goexit()
-	}
 }
 
 // sdkWatch is a run's context. It follows the calls that the workflow makes directly to the SDK, which
@@ -123,7 +119,7 @@ func (r *run) setAside() {
 func (h *Host) check(ctx Context, checking *replay.Run, r *run, fn body, input json.RawMessage) error {
 	r.checking, r.sdk = checking, dbos.WithValue(ctx, runKey{}, r)
 	r.host = NewHost(HostConfig{
-		Store: checkedStore{checking}, Timing: h.config.Timing, Limits: h.config.Limits, Log: event.New(nil),
+		Store: checkedStore{checking}, Timing: h.config.Timing, Limits: h.config.Limits, Log: event.New(nil), Blame: func(string) {},
 		Trip: func(event.Reason, ...slog.Attr) {
 			checking.Misfit(fmt.Sprintf("before step %d, the code panics", r.next()))
 			checking.Stop()

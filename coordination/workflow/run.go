@@ -13,6 +13,7 @@ import (
 
 	"github.com/kesita/platform/coordination/internal/replay"
 	"github.com/kesita/platform/coordination/internal/runfence"
+	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/timing"
 )
@@ -78,7 +79,7 @@ type run struct {
 	claimChecked time.Time
 	rehearsal    *Rehearsal
 	// timeouts counts the handles of the SDK that were given a timeout in the replay.
-	timeouts atomic.Int64
+	timeouts undocumented.Timeouts
 	// sdkStep is the number of the SDK's latest call, or nil. waited is past.Wait, for other goroutines.
 	sdkStep atomic.Pointer[int]
 	waited  atomic.Pointer[journal.Wait]

@@ -40,6 +40,7 @@ func Sleep(ctx Context, d time.Duration) error {
 	r, until := runOf(ctx), time.UnixMilli(end)
 	if r.checking != nil && !r.replaying() {
 		r.checking.Stop() // the code after the sleep must not run early
+		r.exitRun()
 	}
 	left := until.Sub(r.now())
 	if r.replaying() || left <= 0 {

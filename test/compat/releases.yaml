@@ -27,6 +27,12 @@
       coordination/timing.QuickSearch is new: Package dispatch needs it, and all durations are in package timing.
       coordination/timing.GuardRemoval is new: &duration Package migrate needs it, and all durations are in package timing.
       coordination/timing.LongestFreeze is new: *duration
+      coordination/journal.Journal.HasSuccessor is new: &query Package coordination needs this statement, and only package journal knows the SDK's tables.
+      coordination/journal.Journal.AnyDue is new: *query
+      coordination/journal.Journal.AwaitedAt is new: *query
+      coordination/journal.Journal.MayEndEarly is new: *query
+      coordination/journal.Journal.NoteMoves is new: *query
+      coordination/journal.Journal.NoteSDKProcess is new: *query
     output: &noGuards
       "no longer true: kesita adopt: .guarded[] is a string": &empty The list is still there. It is empty, because an adopted database's tables need no guard.
       "no longer true: kesita adopt: .left_out[] is a string": *empty

@@ -27,10 +27,14 @@ type departure struct {
 	// refusals counts the statements that were refused since firstRefusal.
 	refusals     int
 	firstRefusal time.Time
-	// released is set when a run that would not return has been held until its workflow ended.
-	released bool
 	// cleanUps remove the run's goroutines from Runs.callers.
 	cleanUps []func()
+}
+
+func (d *departure) cleanUp() {
+	for _, cleanUp := range d.cleanUps {
+		cleanUp()
+	}
 }
 
 type setback struct {
@@ -128,8 +132,8 @@ func (r *Runs) hasOpenStep(own *run) bool {
 func (r *Runs) forgetDeparture(own *run) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, cleanUp := range own.departure.cleanUps {
-		cleanUp()
+	if own.abandoned == nil {
+		own.departure.cleanUp()
 	}
 	own.departure = nil
 	r.leaving[own.workflowID] = slices.DeleteFunc(r.leaving[own.workflowID], func(other *run) bool { return other == own })

@@ -48,10 +48,7 @@ type sequelKey struct{}
 func (j Journal) TraceAcquireStart(ctx context.Context, pool *pgxpool.Pool, data pgxpool.TraceAcquireStartData) context.Context {
 	if c := j.Runs.caller(); c != nil && c.awaits != "" {
 		ctx = j.Runs.holdAwait(ctx, c.awaits)
-	} else if c != nil && j.Runs.of(ctx) == c.run {
-		j.Runs.stopIfStubborn(c.run)
 	}
-	ctx = j.Runs.endSkippedWait(ctx)
 	j.Progress.holdBeforeStep(ctx)
 	if !isClosed(j.Launched) && undocumented.CurrentRunnerCall() != undocumented.NoRunnerCall {
 		select {
@@ -91,6 +88,8 @@ func (j Journal) TraceQueryStart(ctx context.Context, conn *pgx.Conn, q pgx.Trac
 	use := undocumented.UseOf(q.SQL, q.Args)
 	ctx = j.Progress.statementBegins(ctx, use, q)
 	switch statement := undocumented.Classify(q.SQL); {
+	case !undocumented.IsRead(q.SQL) && len(q.Args) > 0 && j.Runs.config.Fence.Barred():
+		return runfence.Refuse(ctx)
 	case use == undocumented.Ending:
 		return j.ending(ctx, q.Args)
 	case statement == undocumented.Claim:
@@ -114,7 +113,7 @@ func (j Journal) TraceQueryStart(ctx context.Context, conn *pgx.Conn, q pgx.Trac
 		return runfence.Admit(ctx, conn, j.Runs.FenceOf(ctx))
 	}
 	if own.fence.Ended() {
-		j.Runs.noteRefusal(ctx, own, conn.PgConn().TxStatus() == 'T')
+		j.Runs.noteRefusal(ctx, own)
 	}
 	return runfence.Admit(ctx, conn, own.fence)
 }
@@ -140,6 +139,7 @@ func (j Journal) ending(ctx context.Context, args []any) context.Context {
 // fault.
 func (j Journal) prepare(ctx context.Context, own *run, use undocumented.Use, q pgx.TraceQueryStartData) context.Context {
 	step := undocumented.StepOf(q.Args)
+	ctx = j.Runs.endSkippedWait(ctx, own, step, q.Args)
 	noteReplay := j.Runs.watchLookup(ctx, own, use, q)
 	switch use {
 	case undocumented.StepLookup:

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -15,8 +14,7 @@ import (
 )
 
 // A run whose code does not fit its history is discarded, and its workflow is parked instead of being put
-// back into its queue. Without that, the code would take the SDK's error for the failure of a step, and
-// compensate or try again.
+// back into its queue. Its calls fail as at a shutdown, so it can record no compensation and no further try.
 
 // fitting is what a run has shown about its history.
 type fitting struct {
@@ -28,10 +26,10 @@ type fitting struct {
 	replayed atomic.Pointer[replayedStep]
 	// difference says why the run is a misfit.
 	difference atomic.Pointer[string]
-	// skippedWait is the difference in case the GetResult that is in progress has no timeout. timeouts counts
-	// those that had one.
-	skippedWait atomic.Pointer[string]
-	timeouts    atomic.Int64
+	// skippedWait is set if the latest GetResult has no checkpoint, although the history goes on. timeouts counts
+	// those that were given a timeout.
+	skippedWait atomic.Pointer[skippedWait]
+	timeouts    undocumented.Timeouts
 }
 
 type replayedStep struct {
@@ -74,6 +72,7 @@ func (r *Runs) Watch(entry undocumented.Entry) undocumented.Entry {
 		own := r.of(ctx)
 		own.deadline, _ = ctx.Deadline()
 		own.watched.Store(true)
+		defer r.succeed(own)()
 		watched := undocumented.OnMismatch(dbos.From(ctx, decodingWatch{own.span.Load().Context(ctx), r, own}), own.workflowID, func(m undocumented.Mismatch) {
 			m.Conceal("this run of the workflow was given up")
 			r.misfit(own, m.String())
@@ -85,26 +84,15 @@ func (r *Runs) Watch(entry undocumented.Entry) undocumented.Entry {
 	}
 }
 
-// misfit discards a run, and ends the calling goroutine if that is the one of the workflow's function. On
-// another goroutine the call fails, because the function would otherwise get an empty result, or none.
+// misfit discards a run. What the calling goroutine does about the error is refused, whatever its context.
 func (r *Runs) misfit(own *run, difference string) {
-	r.noteMisfit(own, difference)
-	if !undocumented.OnWorkflowGoroutine() {
-		return
-	}
-	r.mu.Lock()
-	if own.departure != nil {
-		own.departure.leave() // the SDK will record no outcome
-	}
-	r.mu.Unlock()
-	runtime.Goexit()
-}
-
-func (r *Runs) noteMisfit(own *run, difference string) {
 	if !own.fence.Ended() { // otherwise it may have taken another path because its calls are refused
 		own.difference.CompareAndSwap(nil, &difference)
 		own.fence.End()
 	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.adoptCaller(own)
 }
 
 // decodingWatch is a run's context. It notices a recorded result that no longer decodes.
@@ -126,15 +114,15 @@ func noLongerDecodes(step int) string {
 	return fmt.Sprintf("the result of step %d no longer decodes into the code's type", step)
 }
 
-// checkEnd discards a run whose function has returned before the end of its history. A run that has got
-// to a step without a checkpoint is past that end.
+// checkEnd discards a run whose function has returned before the end of its history, unless
+// Config.MayEndEarly allows that. A run that has got to a step without a checkpoint is past that end.
 func (r *Runs) checkEnd(ctx dbos.Context, own *run, err error) {
 	if own.advanced.Load() || own.fence.Ended() || ctx.Err() != nil ||
 		errors.Is(err, dbos.ErrConflictingWorkflowID) || errors.Is(err, dbos.ErrWorkflowCancelled) {
 		return
 	}
 	if last := own.replayed.Load(); last != nil && last.awaited && undocumented.IsDecodingError(err) {
-		r.noteMisfit(own, noLongerDecodes(last.number))
+		r.misfit(own, noLongerDecodes(last.number))
 		return
 	}
 	last, _ := ctx.GetStepID() // it fails only outside a workflow
@@ -145,8 +133,12 @@ func (r *Runs) checkEnd(ctx dbos.Context, own *run, err error) {
 		r.discard(ctx, own, failure)
 	case next < 0:
 	case last < 0 && undocumented.IsInputError(err):
-		r.noteMisfit(own, "the input no longer decodes into the code's type")
+		r.misfit(own, "the input no longer decodes into the code's type")
 	default:
-		r.noteMisfit(own, fmt.Sprintf("the code ends before step %d (%.200q)", next, name))
+		if may, failure := r.config.MayEndEarly(limited, own.workflowID, next); failure != nil {
+			r.discard(ctx, own, failure)
+		} else if !may {
+			r.misfit(own, fmt.Sprintf("the code ends before step %d (%.200q)", next, name))
+		}
 	}
 }

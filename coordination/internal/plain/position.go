@@ -11,8 +11,9 @@ import (
 type position struct {
 	number int64
 	// run is the anchor of the run that last looked up a step.
-	run   weak.Pointer[byte]
-	moved time.Time
+	run weak.Pointer[byte]
+	// moved is the time of its last statement, and stepped that of the last one that began or ended a step.
+	moved, stepped time.Time
 	// open has each step that has begun and not ended, by its number. With dbos.Go there can be several.
 	open map[int]openStep
 	// wait is the number of the wait that the workflow's function has entered, or notWaiting. The

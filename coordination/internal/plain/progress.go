@@ -98,7 +98,7 @@ func (p *Progress) forget(workflowID string) {
 func (p *Progress) positionOf(workflowID string) *position {
 	if p.byWorkflow[workflowID] == nil {
 		p.lastNumber++
-		p.byWorkflow[workflowID] = &position{number: p.lastNumber, moved: time.Now(), open: map[int]openStep{}, wait: notWaiting}
+		p.byWorkflow[workflowID] = &position{number: p.lastNumber, moved: time.Now(), stepped: time.Now(), open: map[int]openStep{}, wait: notWaiting}
 	}
 	return p.byWorkflow[workflowID]
 }
@@ -211,7 +211,7 @@ func (p *Progress) advance(run undocumented.Run, step stepStatement, hasRow bool
 	default:
 		endsWait = at.recorded(step.Number)
 	}
-	if at.onlyWaits() {
+	if at.stepped = at.moved; at.onlyWaits() {
 		p.waits.begin(run.WorkflowID, at.wait)
 		return false
 	}

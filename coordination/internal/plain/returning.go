@@ -23,7 +23,7 @@ func (r *Runs) dropsOutcome(workflowID, token string) bool {
 	if own != nil && r.caller().discarded() != own {
 		own.departure.cleanUps = append(own.departure.cleanUps, r.noteCaller(&caller{run: own}))
 	}
-	return own != nil
+	return r.returnsLate(workflowID) || own != nil
 }
 
 // returning returns the discarded run of the workflow whose function has returned on this
@@ -59,7 +59,7 @@ func (r *Runs) Yielded(workflowID string) {
 func (r *Runs) Returned(workflowID string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.leaving) > 0 {
+	if len(r.leaving) > 0 || r.caller() != nil {
 		// If the run's context has ended, the SDK may not wait at all.
 		time.AfterFunc(r.config.Timing.RunMemory(), r.noteCaller(&caller{awaits: workflowID, run: r.caller().discarded()}))
 	}

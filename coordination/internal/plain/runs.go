@@ -40,9 +40,11 @@ type Config struct {
 	Claim func(ctx context.Context, workflowID string) (putBack func(difference string))
 	// StepAfter is the method of journal.Journal.
 	StepAfter func(ctx context.Context, workflowID string, step int) (next int, name string, err error)
-	// WasPutBack and Unfinished are the methods of journal.Journal.
-	WasPutBack func(ctx context.Context, workflowID string, step int) (bool, error)
-	Unfinished func(ctx context.Context, workflowIDs []string) ([]string, error)
+	// These are methods of journal.Journal too.
+	MayEndEarly func(ctx context.Context, workflowID string, step int) (bool, error)
+	AwaitedAt   func(ctx context.Context, workflowID string, step int, awaited string, limited bool) (quarantined, ended bool, err error)
+	WasPutBack  func(ctx context.Context, workflowID string, step int) (bool, error)
+	Unfinished  func(ctx context.Context, workflowIDs []string) ([]string, error)
 }
 
 // Runs keeps a record of each run of one SDK context. Create it with NewRuns, and call Attach before
@@ -59,14 +61,14 @@ type Runs struct {
 	// the ID need not be read while there are none.
 	callers     sync.Map
 	callerCount atomic.Int64
-	// skippedWaits counts the runs that have a skippedWait.
-	skippedWaits atomic.Int64
 
 	// mu guards the fields below, and those of each run that say so.
 	mu sync.Mutex
 	// leaving has the discarded runs that have not yet left this process, oldest first, by workflow
 	// ID.
 	leaving map[string][]*run
+	// abandoned has the workflows of which a stubborn run may still return.
+	abandoned map[string]*succession
 	// parents has the run that started a child without a queue, by the child's ID.
 	parents map[string]*run
 	// surrendered has the time at which a workflow was handed over, until this process claims it
@@ -108,13 +110,15 @@ type run struct {
 	last fault
 	// departure is set when the run is discarded before its function has returned.
 	departure *departure
+	// abandoned is the departure of a stubborn run, which lasts as long as the run's context.
+	abandoned *departure
 }
 
 // NewRuns returns Runs that are not attached to an SDK context yet.
 func NewRuns(config Config) *Runs {
 	r := &Runs{
 		config: config, leaving: map[string][]*run{}, parents: map[string]*run{}, surrendered: map[string]time.Time{},
-		setbacks: map[string]setback{},
+		setbacks: map[string]setback{}, abandoned: map[string]*succession{},
 	}
 	r.ends = ends{poll: config.Timing.QueuePoll, unfinished: config.Unfinished}
 	return r
@@ -219,6 +223,7 @@ func (r *Runs) forget(gone *run) {
 	for child := range gone.children {
 		r.forgetParent(child)
 	}
+	r.forgetAbandoned(gone)
 }
 
 // Surrender records that another worker may claim the workflow. A run of it that has not used the

@@ -2,15 +2,25 @@ package plain
 
 import (
 	"context"
-	"time"
+	"sync/atomic"
 
+	"github.com/kesita/platform/coordination/internal/runfence"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 )
 
-// The GetResult of a handle leaves no checkpoint when it times out, and the workflow's next call takes its
-// number. So a history that goes on without one can mean a timeout, or that the call is new. Only the first
-// poll of the wait shows whether the call has a timeout. The lookup is therefore made to find nothing, and the
-// poll then either times out at once, or stops the run as a misfit.
+// The GetResult of a handle leaves no checkpoint when it times out, when the awaited workflow is quarantined, and
+// when its result does not decode. The workflow's next call then takes its number. So a history that goes on without
+// a checkpoint can mean one of these, or that the call is new. The lookup is made to find nothing, and the first poll of
+// the wait, which shows the awaited workflow and the timeout, repeats what has happened. The run is a misfit if the
+// wait would block, or if the SDK tries to record it.
+
+// skippedWait is such a call.
+type skippedWait struct {
+	step int
+	// difference is the reason in case the call is new.
+	difference string
+	polled     atomic.Bool
+}
 
 // checkSkippedWait is called before a run that may be replaying looks up the checkpoint of a GetResult.
 func (r *Runs) checkSkippedWait(ctx context.Context, own *run, step int, args []any) (skipped bool) {
@@ -21,44 +31,49 @@ func (r *Runs) checkSkippedWait(ctx context.Context, own *run, step int, args []
 		r.discard(ctx, own, err)
 	}
 	if next < 0 || next == step && name == undocumented.GetResultStep {
+		own.skippedWait.Store(nil)
 		return false
 	}
 	if next > step && name == undocumented.SleepStep {
 		name = undocumented.RecvStep // its timer
 	}
 	undocumented.Restrict(args, conditions.Get("no_row"))
-	if own.skippedWait.Swap(new(undocumented.Mismatch{Step: step, Recorded: name, Called: undocumented.GetResultStep}.String())) == nil {
-		r.skippedWaits.Add(1)
-	}
+	own.skippedWait.Store(&skippedWait{step: step, difference: undocumented.Mismatch{Step: step, Recorded: name, Called: undocumented.GetResultStep}.String()})
 	return true
 }
 
-// endSkippedWait is called before each use of the SDK's pool. It returns a context that has timed out if this
-// is the first poll of such a wait, and the wait has a timeout.
-func (r *Runs) endSkippedWait(ctx context.Context) context.Context {
-	if r.skippedWaits.Load() == 0 {
+// endSkippedWait is called before each statement of a run, and returns its context. own may be nil. recorded is the
+// step that the statement would record.
+func (r *Runs) endSkippedWait(ctx context.Context, own *run, recorded undocumented.Step, args []any) context.Context {
+	if own == nil {
 		return ctx
 	}
-	own := r.of(ctx)
-	if own == nil || own.skippedWait.Load() == nil || !undocumented.PollsForResult() {
-		return ctx
+	switch skipped := own.skippedWait.Load(); {
+	case skipped == nil:
+	case recorded.Name == undocumented.GetResultStep && recorded.Number == skipped.step:
+		r.misfit(own, skipped.difference)
+	case !skipped.polled.Load() && undocumented.PollsForResult():
+		skipped.polled.Store(true)
+		return r.repeatWait(ctx, own, skipped, args)
 	}
-	difference := own.skippedWait.Swap(nil)
-	if difference == nil {
-		return ctx
-	}
-	r.skippedWaits.Add(-1)
-	if deadline, limited := ctx.Deadline(); !limited || deadline.Equal(own.deadline) || own.timeouts.Add(1) > undocumented.MostTimeouts {
-		r.misfit(own, *difference)
-		return ctx
-	}
-	ended, cancel := context.WithDeadline(ctx, time.Time{})
-	cancel()
-	return timedOut{ended}
+	return ctx
 }
 
-// timedOut makes pgx fail with the SDK's error for the timeout of a handle.
-type timedOut struct{ context.Context }
-
-// Err implements context.Context.
-func (timedOut) Err() error { return undocumented.HandleTimeout() }
+func (r *Runs) repeatWait(ctx context.Context, own *run, skipped *skippedWait, args []any) context.Context {
+	deadline, timed := ctx.Deadline()
+	timed = timed && !deadline.Equal(own.deadline)
+	limited, cancel := context.WithTimeout(context.Background(), r.config.Timing.Statement)
+	defer cancel()
+	switch quarantined, ended, err := r.config.AwaitedAt(limited, own.workflowID, skipped.step, undocumented.AwaitedWorkflow(args), timed); {
+	case err != nil:
+		r.discard(ctx, own, err)
+	case quarantined: // it may have been retried since
+		undocumented.SeeQuarantine(args)
+	case timed && own.timeouts.Allow(skipped.step):
+		undocumented.Refuse(args, undocumented.HandleTimeout())
+		return runfence.Refuse(ctx) // so that the error is not taken for a fault of the database
+	case timed || !ended:
+		r.misfit(own, skipped.difference)
+	}
+	return ctx
+}

@@ -2,82 +2,116 @@ package plain
 
 import (
 	"context"
-	"runtime"
 	"time"
 
+	"github.com/kesita/platform/coordination/internal/goroutine"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/timing"
 )
 
 // A discarded run gets an error from each of its calls, and normally returns. One that ignores the
-// errors and tries again for ever is stubborn, and would keep its workflow from running.
+// errors and tries again for ever is stubborn, and would keep its workflow from running. It is taken
+// off the SDK's list, so that the workflow continues in another run. Its calls go on failing.
 const (
 	// stubbornRefusals is how many calls must have been refused, over at least Timing.Lingering.
 	stubbornRefusals = 10
 	// quickRefusals is how many calls are refused without a pause.
 	quickRefusals = 1000
-	// finalRefusals is how many more calls a stubborn run may make once its workflow has ended.
-	finalRefusals = 10_000
 )
 
-// noteRefusal counts a refused statement of a discarded run, and from then on treats the calling
-// goroutine as part of that run. inTransaction says that the SDK will release the statement's
-// connection even if the goroutine is ended.
-func (r *Runs) noteRefusal(ctx context.Context, own *run, inTransaction bool) {
+// succession tells the latest run of a workflow from its stubborn ones. Before DBOS 1.6, the SDK cannot: when
+// one of those returns after all, it takes the latest off its list, and records the outcome.
+type succession struct {
+	stubborn int
+	// goroutine is that of the latest run, or 0. listing is its entry, while its function runs.
+	goroutine uint64
+	listing   *undocumented.Listed
+}
+
+// noteRefusal counts a refused statement of a discarded run.
+func (r *Runs) noteRefusal(ctx context.Context, own *run) {
 	r.mu.Lock()
 	d := own.departure
-	if d == nil {
-		r.mu.Unlock()
-		wait(ctx, timing.Batch)
-		return
+	if d != nil {
+		r.adoptCaller(own)
+		if d.refusals++; d.refusals == 1 {
+			d.firstRefusal = time.Now()
+		}
+		if own.abandoned == nil && d.refusals > stubbornRefusals && time.Since(d.firstRefusal) > r.config.Timing.Lingering() {
+			r.abandon(own)
+		}
 	}
-	if d.refusals++; d.refusals == 1 {
-		d.firstRefusal = time.Now()
-	}
-	known, stubborn, slow := r.caller() != nil, r.isStubborn(d), d.refusals > quickRefusals
-	if !known {
-		d.cleanUps = append(d.cleanUps, r.noteCaller(&caller{run: own}))
-	}
+	slow := d == nil || d.refusals > quickRefusals
 	r.mu.Unlock()
-	if stubborn && !known && inTransaction { // it makes each try with dbos.Go
-		runtime.Goexit()
-	}
 	if slow {
 		wait(ctx, timing.Batch)
 	}
 }
 
-// isStubborn reports whether it is time to stop the run by force. The caller holds mu.
-func (r *Runs) isStubborn(d *departure) bool {
-	if d.released {
-		return d.refusals > finalRefusals
+// adoptCaller treats the calling goroutine as part of a discarded run from now on. The caller holds mu.
+func (r *Runs) adoptCaller(own *run) {
+	if d := own.departure; d != nil && r.caller() == nil {
+		d.cleanUps = append(d.cleanUps, r.noteCaller(&caller{run: own}))
 	}
-	return d.refusals > stubbornRefusals && time.Since(d.firstRefusal) > r.config.Timing.Lingering()
 }
 
-// stopIfStubborn is called on a goroutine of a discarded run before it takes a connection. It ends
-// the goroutine of a stubborn run.
-//
-// The handle of a run gets a result only if the run's function returns. So a run that may have a
-// handle is first held until another run has finished the workflow, and then gets another chance.
-// Only the function's own goroutine is held. If the function could return beside the next run, an
-// SDK before 1.6 would take that run off its list, and their outcomes could not be told apart.
-func (r *Runs) stopIfStubborn(own *run) {
-	r.mu.Lock()
-	d := own.departure
-	stubborn := d != nil && r.isStubborn(d)
-	mayReturn := stubborn && !d.listing.Queued && !d.released
-	r.mu.Unlock()
-	if !stubborn {
+// abandon lets the workflow of a stubborn run continue without it. The caller holds mu.
+func (r *Runs) abandon(own *run) {
+	if own.fence.Superseded() || !own.departure.listing.Lasts() {
+		return // the function has returned, and only a goroutine that it started goes on
+	}
+	s := r.abandoned[own.workflowID]
+	if s == nil {
+		s = &succession{}
+	}
+	*s = succession{stubborn: s.stubborn + 1}
+	r.abandoned[own.workflowID], own.abandoned = s, own.departure
+	own.departure.listing.Remove()
+}
+
+// forgetAbandoned is called when a run can no longer return. The caller holds mu.
+func (r *Runs) forgetAbandoned(gone *run) {
+	if gone.abandoned == nil {
 		return
 	}
-	if !mayReturn || !undocumented.OnWorkflowGoroutine() {
-		runtime.Goexit()
+	gone.abandoned.cleanUp()
+	if s := r.abandoned[gone.workflowID]; s.stubborn > 1 {
+		s.stubborn--
+	} else {
+		delete(r.abandoned, gone.workflowID)
 	}
-	sdk := r.sdk.Load()
-	d.listing.Remove()
-	r.ends.await(sdk, sdk, own.workflowID)
+}
+
+// succeed is called on the goroutine of a run from a queue before its function, and the result after it.
+func (r *Runs) succeed(own *run) (returned func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	d.released, d.refusals = true, 0
+	s := r.abandoned[own.workflowID]
+	if s == nil {
+		return func() {}
+	}
+	listing, found := r.sdk.Load().Find(own.workflowID, own.token)
+	if s.goroutine, s.listing = goroutine.ID(), nil; found {
+		s.listing = &listing
+	}
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if s.listing == &listing {
+			s.listing = nil
+		}
+	}
+}
+
+// returnsLate reports whether the outcome that the SDK is recording on this goroutine is that of a stubborn run.
+// It then lists the latest run again. The caller holds mu.
+func (r *Runs) returnsLate(workflowID string) bool {
+	s := r.abandoned[workflowID]
+	if s == nil || s.goroutine == goroutine.ID() {
+		return false
+	}
+	if s.listing != nil {
+		s.listing.Restore()
+	}
+	return true
 }

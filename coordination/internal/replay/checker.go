@@ -10,6 +10,7 @@ import (
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
 
+	"github.com/kesita/platform/coordination/internal/runfence"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
 )
@@ -43,9 +44,10 @@ type Config struct {
 	// Managed reports whether a workflow belongs to package workflow, which checks its types itself.
 	Managed func(name, configName string) bool
 	// Exited is nil on a worker. In a process that only checks, it stays open until the process should have
-	// exited. The stopped goroutines wait for it, so their deferred calls do not run. Only in such a process
-	// may a probe let the code see an error.
+	// exited. Only in such a process may a probe let the code see a decoding error.
 	Exited <-chan struct{}
+	// Fence refuses the writes that a replay makes without its context.
+	Fence *runfence.Fence
 	// NoProbes leaves out the replays that can only lead to a doubt.
 	NoProbes bool
 }
@@ -53,7 +55,11 @@ type Config struct {
 // Checker replays workflows against the code that is registered with one SDK context. It is safe for
 // concurrent use.
 type Checker struct {
+	// Resumed is called when a replay that stood still has returned after all. It may be nil.
+	Resumed func(workflowID string)
+
 	config    Config
+	ending    ending
 	workflows map[string]*registered
 	// rejections has the answer of each probe, by its question.
 	rejections sync.Map
@@ -69,7 +75,7 @@ type registered struct {
 // NewChecker returns a Checker for the workflows that are registered now. It first proves with the linked
 // SDK that a replay runs no step and notices a misfit.
 func NewChecker(ctx context.Context, config Config) (*Checker, error) {
-	c := &Checker{config: config, workflows: map[string]*registered{}}
+	c := &Checker{config: config, ending: newEnding(config.Exited), workflows: map[string]*registered{}}
 	undocumented.AssumeDataSources(config.SDK)
 	for _, w := range dbos.ListRegisteredWorkflows(config.SDK) {
 		entry, err := undocumented.EntryOf(w)
@@ -130,27 +136,6 @@ func notFitting(result Result) Result {
 		return Result{}
 	}
 	return result
-}
-
-// replay returns a Run that is over.
-func (c *Checker) replay(ctx context.Context, w *registered, s *journal.Snapshot) (*Run, error) {
-	released := c.config.Exited
-	if released == nil {
-		own := make(chan struct{})
-		defer close(own)
-		released = own
-	}
-	r := newRun(s, released)
-	sdk, err := c.enter(r)
-	if err != nil {
-		return nil, err
-	}
-	go r.call(func() error {
-		_, err := w.entry(sdk, s.Input, s.Serialization)
-		return err
-	})
-	r.await(ctx)
-	return r, ctx.Err()
 }
 
 // enter returns the context for the Entry of a replay.

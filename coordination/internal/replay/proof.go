@@ -11,14 +11,14 @@ import (
 	"github.com/kesita/platform/coordination/journal"
 )
 
-// selfTest replays code that ignores its errors against three histories. Each must get its verdict, and
-// the code must get no further than its first call.
+// selfTest replays one step against three histories. Each must get its verdict, and
+// the step must neither run nor seem to succeed.
 func (c *Checker) selfTest(ctx context.Context) error {
 	var escaped atomic.Bool
 	w := &registered{entry: func(ctx dbos.Context, _ any, _ string) (any, error) {
-		_, _ = dbos.RunAsStep(ctx, func(context.Context) (int, error) { escaped.Store(true); return 0, nil }, dbos.WithStepName("a"))
-		escaped.Store(true)
-		return nil, nil
+		_, err := dbos.RunAsStep(ctx, func(context.Context) (int, error) { escaped.Store(true); return 0, nil }, dbos.WithStepName("a"))
+		escaped.CompareAndSwap(false, err == nil)
+		return nil, err
 	}}
 	for _, test := range []struct {
 		steps map[int]journal.StoredStep

@@ -3,7 +3,6 @@ package replay
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -12,6 +11,7 @@ import (
 	"github.com/kesita/platform/coordination/internal/runfence"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/coordination/timing"
 )
 
 // The names of invented checkpoints. PostgreSQL cannot store them, so no real step has them.
@@ -27,9 +27,14 @@ type Run struct {
 	snapshot *journal.Snapshot
 	// fence is ended from the start, so Kesita's pools and transports refuse every call of the run.
 	fence *runfence.Run
-	// released is closed when the stopped goroutines may end. moved is signalled at each change.
-	released <-chan struct{}
-	moved    chan struct{}
+	// released is closed when the stopped calls may return, and returned when the workflow's function has. moved is
+	// signalled at each change.
+	released        <-chan struct{}
+	returned, moved chan struct{}
+	// unblock releases the earlier replays, one of which may hold what this one waits for.
+	unblock func()
+	// timeouts counts the handles that may have timed out.
+	timeouts undocumented.Timeouts
 
 	// mu guards the fields below, which no longer change once over is set.
 	mu   sync.Mutex
@@ -50,13 +55,11 @@ type Run struct {
 	// refused is set when a call of the code has failed only because this is a replay. What the code does
 	// afterwards says nothing.
 	refused bool
-	// timeouts counts the handles that may have timed out.
-	timeouts int
 }
 
-func newRun(s *journal.Snapshot, released <-chan struct{}) *Run {
+func newRun(s *journal.Snapshot) *Run {
 	r := &Run{
-		snapshot: s, fence: runfence.New(nil).Begin(s.WorkflowID, nil), released: released, moved: make(chan struct{}, 1),
+		snapshot: s, fence: runfence.New(nil).Begin(s.WorkflowID, nil), returned: make(chan struct{}), moved: make(chan struct{}, 1),
 		unread: map[int]bool{}, sites: map[int]uint64{}, last: -1, beyond: -1,
 	}
 	r.fence.End()
@@ -184,7 +187,7 @@ func (r *Run) Read(step int) {
 // Misfit records that the history does not fit, and why.
 func (r *Run) Misfit(why string) { r.note(func() { r.misfit("%s", why) }) }
 
-// Reach records that the code makes a call which has no checkpoint, and stops the goroutine.
+// Reach records that the code makes a call which has no checkpoint, and then calls Stop.
 func (r *Run) Reach(step int, name string) {
 	r.reach(step, name)
 	r.Stop()
@@ -219,14 +222,23 @@ func (r *Run) isTimer(step int) bool {
 	return s.CompletedAt-s.StartedAt < shortSleep && !undocumented.InParallelStep()
 }
 
-// Stop blocks the calling goroutine until the replay is released, and then ends it. It returns only on the
-// goroutine of a parallel step, whose call must then fail.
+// Stop blocks the calling goroutine until the replay is released. The call that it belongs to must then fail.
 func (r *Run) Stop() {
+	if r.isReleased() {
+		time.Sleep(timing.Batch) //nolint:forbidigo // code that ignores its errors must not spin
+		return
+	}
 	parallel := undocumented.InParallelStep()
 	r.note(func() { r.halted = r.halted || !parallel })
 	<-r.released
-	if !parallel {
-		runtime.Goexit()
+}
+
+func (r *Run) isReleased() bool {
+	select {
+	case <-r.released:
+		return true
+	default:
+		return false
 	}
 }
 
@@ -254,8 +266,7 @@ func (r *Run) timesOut(step int) (yes bool) {
 		if r.nameAt(step) != "" {
 			r.unread[step] = true
 		}
-		r.timeouts++
-		if yes = (r.unread[step] || r.isTimer(step+1)) && r.timeouts <= undocumented.MostTimeouts; yes {
+		if yes = (r.unread[step] || r.isTimer(step+1)) && r.timeouts.Allow(step); yes {
 			r.doubt("the code waits for a child at step %d, where the history has no such wait; either it timed out, or it is new", step)
 		}
 	})

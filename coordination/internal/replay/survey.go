@@ -3,6 +3,7 @@ package replay
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -54,9 +55,15 @@ func (s Survey) Run(ctx context.Context, list []journal.Versioned) ([]Finding, e
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(atOnce)
 	s.turns = make(chan struct{}, connections)
+	last := new(sync.WaitGroup)
 	for i, w := range list {
+		before, own := last, new(sync.WaitGroup)
+		own.Add(1)
+		last = own
 		group.Go(func() (err error) {
-			findings[i], err = s.one(ctx, w)
+			defer own.Done()
+			defer before.Wait()
+			findings[i], err = s.one(ctx, w, before.Wait)
 			return err
 		})
 	}
@@ -64,8 +71,9 @@ func (s Survey) Run(ctx context.Context, list []journal.Versioned) ([]Finding, e
 	return slices.DeleteFunc(findings, func(f Finding) bool { return f.Verdict == "" }), err
 }
 
-// one checks and moves one workflow. If its history grows in between, it tries again.
-func (s Survey) one(ctx context.Context, w journal.Versioned) (f Finding, err error) {
+// one checks and moves one workflow. If its history grows in between, it tries again. awaitEarlier
+// keeps the moves in the order of the list, because a workflow can be claimed as soon as it has moved.
+func (s Survey) one(ctx context.Context, w journal.Versioned, awaitEarlier func()) (f Finding, err error) {
 	const tries = 3
 	for range tries {
 		s.turns <- struct{}{}
@@ -82,6 +90,7 @@ func (s Survey) one(ctx context.Context, w journal.Versioned) (f Finding, err er
 		if s.Move == nil || !s.Accepts(f.Result) {
 			break
 		}
+		awaitEarlier()
 		s.turns <- struct{}{}
 		f.Move, err = s.Move(ctx, w, f.Mark)
 		<-s.turns

@@ -62,6 +62,7 @@ func (r *Run) await(ctx context.Context) {
 		r.mu.Lock()
 		wait := r.patience()
 		r.mu.Unlock()
+		still := time.AfterFunc(timing.ReplayQuiet/2, r.standsStill)
 		select {
 		case <-r.moved:
 			quiet = wait == 0
@@ -70,6 +71,7 @@ func (r *Run) await(ctx context.Context) {
 		case <-ctx.Done():
 			quiet = true
 		}
+		still.Stop()
 	}
 	r.note(func() { r.over = true })
 }

@@ -21,6 +21,7 @@ import (
 	"time"
 	"weak"
 
+	"github.com/kesita/platform/coordination/internal/goroutine"
 	"github.com/kesita/platform/coordination/timing"
 )
 
@@ -55,6 +56,10 @@ type Fence struct {
 	latest map[string]weak.Pointer[Run]
 	// strayWrite is when a step last may have written with a context that belongs to no run. mu guards it too.
 	strayWrite time.Time
+	// barred has the IDs of the goroutines that may not write. barredCount is their number, so that the ID need not be
+	// read while there are none.
+	barred      sync.Map
+	barredCount atomic.Int64
 }
 
 // New returns a Fence. Call Close when it is no longer needed.
@@ -66,6 +71,26 @@ func New(terminate Terminate) *Fence {
 
 // Close gives up on the sessions that are still being terminated.
 func (f *Fence) Close() { f.close() }
+
+// Bar refuses the writes of the calling goroutine, whatever their context, until lift is called.
+func (f *Fence) Bar() (lift func()) {
+	id := goroutine.ID()
+	f.barred.Store(id, true)
+	f.barredCount.Add(1)
+	return func() {
+		f.barred.Delete(id)
+		f.barredCount.Add(-1)
+	}
+}
+
+// Barred reports whether the calling goroutine may not write. It returns false for nil.
+func (f *Fence) Barred() bool {
+	if f == nil || f.barredCount.Load() == 0 {
+		return false
+	}
+	_, barred := f.barred.Load(goroutine.ID())
+	return barred
+}
 
 // Run is one execution of a workflow's function, with everything that it starts.
 type Run struct {
@@ -169,6 +194,9 @@ func (r *Run) Superseded() bool { return r.superseded.Load() }
 
 // Quiet reports whether the run has been ended, and none of its writes can commit any more.
 func (r *Run) Quiet() bool { return isClosed(r.quiet) }
+
+// Quieted returns a channel that is closed when Quiet becomes true.
+func (r *Run) Quieted() <-chan struct{} { return r.quiet }
 
 func (r *Run) earlierIsQuiet() bool { return r.earlierQuiet == nil || isClosed(r.earlierQuiet) }
 

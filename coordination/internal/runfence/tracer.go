@@ -174,7 +174,7 @@ func (t Tracer) TraceRelease(_ *pgxpool.Pool, data pgxpool.TraceReleaseData) {
 func (t Tracer) TraceQueryStart(ctx context.Context, conn *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
 	ctx = Admit(ctx, conn, t.RunOf(ctx))
 	if t.Writes != nil {
-		t.begins(conn, effectOf(data.SQL))
+		ctx = t.begins(ctx, conn, effectOf(data.SQL))
 	}
 	return ctx
 }
@@ -191,8 +191,7 @@ func (t Tracer) TraceBatchStart(ctx context.Context, conn *pgx.Conn, data pgx.Tr
 	if slices.ContainsFunc(data.Batch.QueuedQueries, func(q *pgx.QueuedQuery) bool { return effectOf(q.SQL) != reads }) {
 		effect = writes
 	}
-	t.begins(conn, effect)
-	return ctx
+	return t.begins(ctx, conn, effect)
 }
 
 // TraceBatchQuery implements pgx.BatchTracer.
@@ -206,9 +205,7 @@ func (t Tracer) TraceBatchEnd(ctx context.Context, conn *pgx.Conn, data pgx.Trac
 
 // TraceCopyFromStart implements pgx.CopyFromTracer.
 func (t Tracer) TraceCopyFromStart(ctx context.Context, conn *pgx.Conn, _ pgx.TraceCopyFromStartData) context.Context {
-	ctx = Admit(ctx, conn, t.RunOf(ctx))
-	t.begins(conn, writes)
-	return ctx
+	return t.begins(Admit(ctx, conn, t.RunOf(ctx)), conn, writes)
 }
 
 // TraceCopyFromEnd implements pgx.CopyFromTracer.

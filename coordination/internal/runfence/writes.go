@@ -1,6 +1,7 @@
 package runfence
 
 import (
+	"context"
 	"errors"
 	"net"
 
@@ -35,11 +36,16 @@ func HearWarnings(config *pgconn.Config) {
 
 // begins notes what a use of one of the application's connections may do. It is noted at its start, because its end
 // may come only after the check of the runs, and again at its end, because that is when it commits.
-func (t Tracer) begins(conn *pgx.Conn, e effect) {
+// It returns the context for that use, which is refused if it may write and its goroutine is barred.
+func (t Tracer) begins(ctx context.Context, conn *pgx.Conn, e effect) context.Context {
+	if e == writes && t.Writes.Barred() {
+		return Refuse(ctx)
+	}
 	if t.Writes != nil {
 		conn.PgConn().CustomData()[effectKey] = e
 		t.noteEffect(conn, e)
 	}
+	return ctx
 }
 
 // ends must be called before the connection is separated from its run.

@@ -33,21 +33,3 @@ func BeginsStep() bool {
 	}
 	return false
 }
-
-// ServesACall tells a tracer of the SDK's pool whether the application has called the SDK on this
-// goroutine and waits for the answer. It is false for what the SDK does by itself, such as recording
-// the outcome of a workflow.
-func ServesACall() bool {
-	var callers [32]uintptr
-	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
-	for inSDK, more := false, true; more; {
-		var frame runtime.Frame
-		frame, more = frames.Next()
-		if strings.HasPrefix(frame.Function, sdkPackages) {
-			inSDK = true
-		} else if inSDK {
-			return frame.Function != "runtime.goexit"
-		}
-	}
-	return false
-}

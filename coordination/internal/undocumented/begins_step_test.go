@@ -13,15 +13,9 @@ import (
 	"github.com/kesita/platform/test/harness/fixture"
 )
 
-// inParent marks the context from which a child is started.
-type inParent struct{}
-
 func (w *watched) TraceAcquireStart(ctx context.Context, _ *pgxpool.Pool, _ pgxpool.TraceAcquireStartData) context.Context {
 	if undocumented.BeginsStep() {
 		w.beginnings.Add(1)
-	}
-	if !undocumented.ServesACall() && ctx.Value(inParent{}) != nil {
-		w.ownRequests.Add(1)
 	}
 	return ctx
 }
@@ -56,22 +50,4 @@ func TestBeginsStep_IsTrueBeforeEachLookupAndNeverInsideAStep(t *testing.T) {
 	}).GetResult()
 	require.NoError(t, err)
 	require.Equal(t, map[string]int64{"before a step": 1, "in and after a step": 0, "SetEvent": 1, "Sleep": 1, "Recv": 3, "GetResult": 1}, seen)
-}
-
-func TestServesACall_IsFalseOnlyForTheOutcomeOfAChild(t *testing.T) {
-	t.Parallel()
-	w := watch(t, fixture.Copy(t), nil)
-	child := func(dbos.Context, string) (string, error) { return "", nil }
-	dbos.RegisterWorkflow(w.sdk, child, dbos.WithWorkflowName("child"))
-	_, err := w.start(t, func(ctx dbos.Context, _ string) (string, error) {
-		ctx = dbos.WithValue(ctx, inParent{}, true)
-		_, _ = dbos.Recv[int](ctx, "never", time.Millisecond)
-		handle, err := dbos.RunWorkflow(ctx, child, "")
-		if err != nil {
-			return "", err
-		}
-		return handle.GetResult()
-	}).GetResult()
-	require.NoError(t, err)
-	require.EqualValues(t, 1, w.ownRequests.Load())
 }

@@ -85,14 +85,14 @@ type Listed struct {
 	// dbos.RunWorkflow, whose caller has its handle.
 	Queued bool
 
-	active *sync.Map
-	key    any
+	active     *sync.Map
+	key, value any
 }
 
 // Find returns the entry of a run. With an empty token, it returns that of any run of the workflow.
 func (i *Inside) Find(workflowID, token string) (entry Listed, found bool) {
 	listed := func(key, value any) Listed {
-		return Listed{Queued: reflect.ValueOf(value).FieldByName("queueName").String() != "", active: i.active, key: key}
+		return Listed{Queued: reflect.ValueOf(value).FieldByName("queueName").String() != "", active: i.active, key: key, value: value}
 	}
 	if value, found := i.active.Load(workflowID); found {
 		return listed(workflowID, value), true
@@ -124,6 +124,9 @@ func (l Listed) Lasts() bool {
 // Remove takes the run off the list, which frees its slot and lets its workflow run again.
 func (l Listed) Remove() { l.active.Delete(l.key) }
 
+// Restore puts the run on the list again.
+func (l Listed) Restore() { l.active.LoadOrStore(l.key, l.value) }
+
 // Forget removes a run that is only waiting for the outcome of another run. Before DBOS 1.6 the SDK
 // keeps such a run on its list, and therefore drops every later claim of that workflow. With later
 // releases Forget does nothing.
@@ -132,8 +135,8 @@ func (i *Inside) Forget(workflowID string) { i.active.Delete(workflowID) }
 // OnWorkflowGoroutine reports whether the SDK started the calling goroutine to run a workflow's
 // function. It is slow.
 //
-// It relies on the name of a function of the SDK. If that changed, the handle of a discarded run that
-// ignores its errors for a long time would get no result.
+// It relies on the name of a function of the SDK. If that changed, a step that ended without a
+// checkpoint would hold up a drain.
 func OnWorkflowGoroutine() bool {
 	return strings.Contains(string(debug.Stack()), "\ncreated by github.com/dbos-inc/dbos-transact-golang/dbos.(*dbosContext).executeWorkflow")
 }

@@ -3,6 +3,8 @@ package undocumented
 import (
 	"runtime"
 	"strings"
+
+	"github.com/dbos-inc/dbos-transact-golang/dbos"
 )
 
 const patchLookup = "SELECT function_name FROM "
@@ -51,6 +53,17 @@ func LooksUpResult() bool { return calledFrom("dbos.checkGetResultExecution[") }
 
 // PollsForResult is described at LooksUpResult.
 func PollsForResult() bool { return calledFrom("sysdb.(*SysDB).AwaitWorkflowResult") }
+
+// AwaitedWorkflow returns the workflow's ID from the arguments of such a poll.
+func AwaitedWorkflow(args []any) string { return argument[string](args, 0) }
+
+// SeeQuarantine makes such a poll find a workflow that has used up its attempts. Call it as you would Refuse.
+func SeeQuarantine(args []any) {
+	rewrite(args, func(sql string) (string, error) {
+		sql = strings.Replace(sql, "COALESCE(workflow_output.output, workflow_status.output)", "NULL::text", 1)
+		return strings.Replace(sql, "SELECT status,", "SELECT '"+string(dbos.WorkflowStatusMaxRecoveryAttemptsExceeded)+"',", 1), nil
+	})
+}
 
 func calledFrom(function string) bool {
 	var callers [40]uintptr

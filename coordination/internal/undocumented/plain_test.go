@@ -30,8 +30,6 @@ type watched struct {
 	change func(use undocumented.Use, q pgx.TraceQueryStartData)
 	// beginnings counts the requests for a connection for which BeginsStep is true.
 	beginnings atomic.Int64
-	// ownRequests counts those with the context of a parent for which ServesACall is false.
-	ownRequests atomic.Int64
 
 	mu      sync.Mutex
 	uses    []undocumented.Use

@@ -120,7 +120,7 @@ func (s *Sandbox) Begin(ctx context.Context, options ...dbos.WorkflowOption) (co
 }
 
 // Journal is what a replay reads in place of the database. Its methods run on the goroutines of the
-// workflow, and may block or end them.
+// workflow, and may block them.
 type Journal interface {
 	// Checkpoint returns the checkpoint of a step. If it returned nil, the step would run.
 	Checkpoint(step int) Row

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"runtime"
 	"strings"
+	"sync/atomic"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
 )
@@ -28,9 +29,10 @@ func (m Mismatch) String() string {
 	return fmt.Sprintf("step %d is %.200q in the journal and %.200q in the code", m.Step, m.Recorded, m.Called)
 }
 
-// Conceal changes the error that the call is about to return, so that it no longer is a mismatch.
+// Conceal changes the error that the call is about to return, so that it no longer is a mismatch. Like the
+// error of a shutdown, it matches context.Canceled.
 func (m Mismatch) Conceal(message string) {
-	*m.err = dbos.Error{Code: dbos.ErrorCodeStepExecution, Message: message, WorkflowID: m.err.WorkflowID}
+	*m.err = *withCause(&dbos.Error{Code: dbos.ErrorCodeStepExecution, Message: message, WorkflowID: m.err.WorkflowID, CauseKind: "canceled"})
 }
 
 // MayBeTimeout reports whether the call is the GetResult of a handle. If that timed out in an earlier
@@ -40,13 +42,26 @@ func (m Mismatch) MayBeTimeout() bool { return m.Called == GetResultStep }
 // TimeOut changes the error that the call is about to return into that of a handle's timeout.
 func (m Mismatch) TimeOut() { *m.err = *HandleTimeout() }
 
-// MostTimeouts is how many such timeouts a run is given in a replay. Code that asks for more is taken to wait
-// in a loop until it has the result, and so to be new.
-const MostTimeouts = 1000
+// Timeouts counts such timeouts in one replay. The zero value is ready for use.
+type Timeouts struct{ step, count atomic.Int64 }
+
+// Allow reports whether the wait at this step may time out once more. Code that asks for very many in a row is taken
+// to wait in a loop until it has the result, and so to be new.
+func (t *Timeouts) Allow(step int) bool {
+	const most = 1000
+	if t.step.Swap(int64(step)) != int64(step) {
+		t.count.Store(0)
+	}
+	return t.count.Add(1) <= most
+}
 
 // HandleTimeout returns an error like that of a handle whose timeout has passed.
 func HandleTimeout() *dbos.Error {
-	err := &dbos.Error{Code: dbos.ErrorCodeTimeout, Message: "timed out awaiting workflow result", CauseKind: "deadline"}
+	return withCause(&dbos.Error{Code: dbos.ErrorCodeTimeout, Message: "timed out awaiting workflow result", CauseKind: "deadline"})
+}
+
+// withCause makes err wrap the error of package context that its CauseKind names.
+func withCause(err *dbos.Error) *dbos.Error {
 	if restorer, can := any(err).(interface{ RestoreWrappedCause() }); can {
 		restorer.RestoreWrappedCause()
 	}
@@ -54,7 +69,7 @@ func HandleTimeout() *dbos.Error {
 }
 
 // OnMismatch returns a context for the same run that calls met before a call of that run returns a
-// mismatch. met runs on the caller's goroutine, which then holds no connection, and may end it.
+// mismatch. met runs on the caller's goroutine, which then holds no connection, and may block.
 //
 // It relies on the context's field for the logger, and on the text of one debug message. If the
 // message changed, the workflow would get the error as it does without Kesita, and the replay check
@@ -147,8 +162,7 @@ func CurrentAsker() Asker {
 	return OtherAsker
 }
 
-// InParallelStep reports whether the SDK started the calling goroutine for dbos.Go. If such a
-// goroutine were ended, the workflow would get an empty result without an error.
+// InParallelStep reports whether the SDK started the calling goroutine for dbos.Go.
 //
 // It relies on the names of two functions of the SDK.
 func InParallelStep() bool {

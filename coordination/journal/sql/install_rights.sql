@@ -102,6 +102,7 @@ begin
                         'recover_executor', 'remove_probe', 'return_set_aside', 'own_claims', 'return_claim', 'observe_queues', 'limit_queues',
                         'note_failure', 'note_slow_steps', 'note_waits', 'note_attempt_limits', 'wake_sleepers', 'next_due',
                         'park_misfit', 'history_mark', 'move_to_version', 'accept_handovers', 'take_handovers', 'confirm_handovers', 'hand_back',
+                        'has_successor', 'note_sdk_process', 'note_moves',
                         'read_past', 'read_history', 'read_checkpoints', 'parts', 'stored', 'finish_workflow', 'continue_workflow', 'record_step', 'raise_unrecorded',
                         'read_histories', 'record_steps', 'finish_workflows',
                         'start_workflow', 'set_event', 'take_answer', 'suspend_workflow', 'attend_notices', 'pass_schedule', 'declare_executor', 'declare_role',

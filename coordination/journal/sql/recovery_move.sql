@@ -46,3 +46,50 @@ begin
     return 'moved';
 end
 $$;
+
+-- note_moves records that an executor moves the work of all versions but p_kept, and that p_left do not fit it.
+create or replace function workflow_coordination.note_moves(p_executor uuid, p_kept text[], p_left text[]) returns void
+language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+begin
+    perform workflow_coordination.hold_lease(p_executor);
+    update workflow_coordination.declaration d set kept_versions = coalesce(p_kept, '{}') where d.executor_id = p_executor and d.kept_versions is null;
+    insert into workflow_coordination.misfit (workflow_id, executor_id) select unnest(p_left), p_executor on conflict do nothing;
+end
+$$;
+
+-- await_move is the trigger that keeps a serial queue or partition in order across a move. It skips a claim while
+-- an earlier workflow waits that the claiming worker may yet move. That ends when a worker of its own version has
+-- claimed it, when it has moved, or when it was found not to fit.
+create or replace function workflow_coordination.await_move() returns trigger
+language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
+declare
+    claimer constant uuid := workflow_coordination.executor_of(new.executor_id);
+    serial record;
+begin
+    select d.kept_versions, q.partition_queue into serial from dbos.queues q, workflow_coordination.declaration d
+     where q.name = old.queue_name and 1 in (q.concurrency, q.partition_concurrency) and d.executor_id = claimer and d.kept_versions is not null;
+    if not found then
+        return new;
+    end if;
+    perform from (select * from dbos.workflow_status where not serial.partition_queue
+                  union all select * from dbos.workflow_status where serial.partition_queue and queue_partition_key = old.queue_partition_key) w
+      where w.queue_name = old.queue_name and w.status = 'ENQUEUED' and (w.priority, w.created_at) < (old.priority, old.created_at)
+        and w.application_version <> all (serial.kept_versions || new.application_version) and coalesce(w.application_name, '') in ('', new.application_name)
+        and w.application_version in (select v.name from workflow_coordination.known_versions() v)
+        and not exists (select from workflow_coordination.misfit m where m.workflow_id = w.workflow_uuid and m.executor_id = claimer) limit 1;
+    if not found then
+        return new;
+    end if;
+    return case when workflow_coordination.current_version() is distinct from new.application_version then new end;
+end
+$$;
+
+-- Check for the trigger first, because creating it locks the table.
+do $$
+begin
+    if not exists (select from pg_trigger t where t.tgrelid = 'dbos.workflow_status'::regclass and t.tgname = 'workflow_serial' and t.tgenabled = 'O') then
+        create or replace trigger workflow_serial before update of status on dbos.workflow_status for each row
+            when (old.status = 'ENQUEUED' and new.status = 'PENDING') execute function workflow_coordination.await_move();
+    end if;
+end
+$$;

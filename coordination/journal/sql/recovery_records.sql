@@ -76,7 +76,6 @@ begin
         select d.due, d.notice_id from workflow_coordination.notice d where d.workflow_id = any (p_workflows) and d.due > '-infinity' for update skip locked);
     delete from workflow_coordination.misfit m where m.workflow_id = any (p_workflows);
     delete from workflow_coordination.handover h where h.workflow_id = any (p_workflows);
-    delete from workflow_coordination.reservation r where r.workflow_id = any (p_workflows);
     delete from workflow_coordination.waiting_claim c where c.workflow_id = any (p_workflows);
     delete from workflow_coordination.takeover t where t.workflow_id = any (p_workflows);
     delete from workflow_coordination.set_aside q where q.workflow_id = any (p_workflows);

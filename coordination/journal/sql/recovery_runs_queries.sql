@@ -1,5 +1,5 @@
 -- The statements with which a worker hands over or gives up its own runs. The functions that they
--- call are defined in recovery_handover.sql and recovery_stop.sql.
+-- call are defined in recovery_handover.sql and recovery_stop.sql. The last ones tell a run what its history means.
 
 -- name: accept_handovers
 select workflow_coordination.accept_handovers($1)
@@ -11,7 +11,20 @@ select workflow_coordination.take_handovers($1, $2)
 select workflow_coordination.confirm_handovers($1, $2)
 
 -- name: hand_back
-select workflow_coordination.hand_back($1, $2, $3, $4, $5, $6, $7, $8, $9)
+select workflow_coordination.hand_back($1, $2, $3, 0, false, 0, 0, $4, $5)
+
+-- name: has_successor
+select workflow_coordination.has_successor($1, $2)
+
+-- name: any_due
+-- The checkpoint of a sleep has the end of the sleep as the time of its completion.
+with due as materialized (
+    select id from unnest($2::text[]) id, (select (extract(epoch from now()) * 1000)::bigint as ms) clock
+     where exists (select from dbos.operation_outputs o
+                    where o.workflow_uuid = id
+                      and (o.completed_at_epoch_ms between clock.ms - $3 and clock.ms + $4
+                           or (select c.completed_at >= clock.ms - $3 from dbos.workflow_status c where c.workflow_uuid = o.child_workflow_id)) offset 0))
+select exists (select from due where not workflow_coordination.has_successor($1, id))
 
 -- name: unfinished
 select array(select w.workflow_uuid from dbos.workflow_status w
@@ -23,3 +36,21 @@ select array(select w.workflow_uuid from dbos.workflow_status w
 select exists (select from workflow_coordination.takeover t
                 where t.workflow_id = $1 and t.cause = 'stray' and t.action = 'returned'
                   and t.checkpoints >= (select count(*) from dbos.operation_outputs o where o.workflow_uuid = $1 and o.function_id < $2))
+
+-- name: may_end_early
+-- The first move that counted the checkpoint $3 names the executor that recorded it.
+select ((select (array_agg(t.action order by t.takeover_id desc))[1:2] = '{retried,parked}' from workflow_coordination.takeover t where t.workflow_id = $2)
+        or (select s.executable from workflow_coordination.takeover t left join workflow_coordination.sdk_workflows s on s.executor_id = t.lost_executor
+             where t.workflow_id = $2 and t.checkpoints > (select count(*) from dbos.operation_outputs o where o.workflow_uuid = $2 and o.function_id < $3)
+             order by t.takeover_id limit 1)
+         = (select s.executable from workflow_coordination.sdk_workflows s where s.executor_id = $1)) is true
+
+-- name: awaited_at
+-- A wait with a timeout ($4) may have ended before the quarantine began, or have begun after a retry. So only
+-- the state at the start of the waiter's next step counts for it.
+with next as (select o.started_at_epoch_ms as ms from dbos.operation_outputs o where o.workflow_uuid = $1 and o.function_id >= $2 order by o.function_id limit 1),
+     moves as (select t.takeover_id, t.action from workflow_coordination.takeover t
+                where t.workflow_id = $3 and (not $4 or t.happened_at <= to_timestamp((table next) / 1000.0)))
+select (case when $4 then (select m.action = 'quarantined' from moves m order by m.takeover_id desc limit 1)
+             else exists (select from moves m where m.action = 'quarantined') end) is true,
+       exists (select from dbos.workflow_status w where w.workflow_uuid = $3 and w.status not in ('PENDING', 'ENQUEUED', 'DELAYED'))

@@ -138,9 +138,6 @@ begin
            and (w.started_at_epoch_ms is not null or not workflow_coordination.is_set_aside(w.workflow_uuid))
            and w.application_name = lost.application_name
            for no key update skip locked);
-    if cause = 'released' or lost.culprits = '{}' then
-        perform workflow_coordination.reserve(pending, lost, clock_timestamp() - lost.heartbeat_at, true, '0', lost.lease_ms / 15 * interval '1 ms'); -- one scan
-    end if;
     blamed := case when cause = 'released' or lost.culprits is null and workflow_coordination.met_outage(lost) then '{}' else lost.culprits end;
     -- A lease that was ended by a guess costs no last attempt. The guess was made only because there
     -- was none to lose, but a write that had been admitted may have changed that since.

@@ -11,7 +11,9 @@ create table if not exists workflow_coordination.declaration (
     earlier boolean,
     -- The definitions of the schedules, for operators; see journal.ScheduleDefinition. It is null
     -- for a worker without schedules, and for one from before schema version 7.
-    definitions jsonb
+    definitions jsonb,
+    -- The versions whose work the worker does not move to its own. It is null if the worker moves none.
+    kept_versions text[]
 );
 
 -- Check for the columns first, because adding one locks the table.
@@ -22,6 +24,9 @@ begin
     end if;
     if not exists (select from pg_attribute a where a.attrelid = 'workflow_coordination.declaration'::regclass and a.attname = 'definitions') then
         alter table workflow_coordination.declaration add column definitions jsonb;
+    end if;
+    if not exists (select from pg_attribute a where a.attrelid = 'workflow_coordination.declaration'::regclass and a.attname = 'kept_versions') then
+        alter table workflow_coordination.declaration add column kept_versions text[];
     end if;
 end
 $$;

@@ -4,6 +4,9 @@
 -- name: note_sdk_workflows
 select workflow_coordination.note_sdk_workflows($1, $2)
 
+-- name: note_sdk_process
+select workflow_coordination.note_sdk_process($1, $2, $3)
+
 -- name: observe
 select queue, backlog, more, capacity, poll from workflow_coordination.observe_queues($1, $2, $3)
 
@@ -118,6 +121,9 @@ select workflow_coordination.declare_executor($1, $2, $3)
 
 -- name: declare_role
 select workflow_coordination.declare_role($1, $2)
+
+-- name: note_moves
+select workflow_coordination.note_moves($1, $2, $3)
 
 -- name: takes_new_work
 select workflow_coordination.takes_new_work($1)

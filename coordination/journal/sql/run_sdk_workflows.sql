@@ -11,14 +11,21 @@ create table if not exists workflow_coordination.sdk_workflows (
     names text[] not null,
     -- By name, the number of attempts of each workflow that has dbos.WithMaxRecoveryAttempts. It is
     -- null for a worker from before schema version 6, which does not report its waits either.
-    max_attempts jsonb
+    max_attempts jsonb,
+    -- A checksum of the process's executable, and the queues of dbos.ListenQueues, of which none means all.
+    -- Both are null for a worker from before schema version 9.
+    executable text,
+    queues text[]
 );
 
--- Check for the column first, because adding it locks the table.
+-- Check for the columns first, because adding one locks the table.
 do $$
 begin
     if not exists (select from pg_attribute a where a.attrelid = 'workflow_coordination.sdk_workflows'::regclass and a.attname = 'max_attempts') then
         alter table workflow_coordination.sdk_workflows add column max_attempts jsonb;
+    end if;
+    if not exists (select from pg_attribute a where a.attrelid = 'workflow_coordination.sdk_workflows'::regclass and a.attname = 'executable') then
+        alter table workflow_coordination.sdk_workflows add column executable text, add column queues text[];
     end if;
 end
 $$;
@@ -29,6 +36,13 @@ language sql security definer set search_path = pg_catalog, pg_temp as $$
     insert into workflow_coordination.sdk_workflows (executor_id, names)
     select own.executor_id, coalesce(p_names, '{}') from workflow_coordination.hold_lease(p_executor) own
     on conflict (executor_id) do nothing
+$$;
+
+-- note_sdk_process completes an executor's row.
+create or replace function workflow_coordination.note_sdk_process(p_executor uuid, p_executable text, p_queues text[]) returns void
+language sql security definer set search_path = pg_catalog, pg_temp as $$
+    update workflow_coordination.sdk_workflows s set executable = nullif(p_executable, ''), queues = p_queues
+     where s.executor_id = (select executor_id from workflow_coordination.hold_lease(p_executor))
 $$;
 
 -- can_run returns whether an executor has registered, with either API, the workflow that has this

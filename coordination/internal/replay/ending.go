@@ -1,0 +1,77 @@
+package replay
+
+import (
+	"context"
+	"time"
+
+	"github.com/dbos-inc/dbos-transact-golang/dbos"
+
+	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/coordination/timing"
+)
+
+// A replay is ended as a run is at a shutdown: its context ends, and its calls fail. Its function then returns,
+// and gives back the locks that it holds.
+//
+// A worker ends each replay at once. A process that only checks puts that off, because the real runs may be going on
+// meanwhile, and should not seem to have failed. It has to end its replays once one of them stands still.
+
+// ending says when the replays that are over are released.
+type ending struct {
+	// due ends when they are. begin ends it.
+	due   context.Context
+	begin context.CancelFunc
+}
+
+// newEnding returns the ending for Config.Exited.
+func newEnding(exited <-chan struct{}) (e ending) {
+	e.due, e.begin = context.WithCancel(context.Background())
+	if exited == nil {
+		e.begin()
+	} else {
+		go func() { <-exited; e.begin() }()
+	}
+	return e
+}
+
+// replay returns a Run that is over. If it has been released, its function has had time to return, so that what it
+// does about its error comes before anything that the workflow does after a move.
+func (c *Checker) replay(ctx context.Context, w *registered, s *journal.Snapshot) (*Run, error) {
+	r := newRun(s)
+	sdk, err := c.enter(r)
+	if err != nil {
+		return nil, err
+	}
+	sdk, release := dbos.WithCancel(sdk)
+	r.released, r.unblock = sdk.Done(), c.ending.begin
+	go func() {
+		defer close(r.returned)
+		defer c.config.Fence.Bar()()
+		r.call(func() error {
+			_, err := w.entry(sdk, s.Input, s.Serialization)
+			return err
+		})
+	}()
+	r.await(ctx)
+	context.AfterFunc(c.ending.due, release)
+	if c.Resumed != nil && !r.halted && !r.refused && r.beyond < 0 && r.result().Verdict == Doubtful {
+		go func() { <-r.returned; c.Resumed(s.WorkflowID) }()
+	}
+	if c.ending.due.Err() != nil {
+		select {
+		case <-r.returned:
+		case <-ctx.Done():
+		case <-time.After(timing.ReplayStall):
+		}
+	}
+	return r, ctx.Err()
+}
+
+// standsStill is called when the code has made no call for a while.
+func (r *Run) standsStill() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.halted && r.beyond < 0 {
+		r.unblock()
+	}
+}
