@@ -175,10 +175,14 @@ func TestTheReplayCheckJudgesEachChangeBesideARunningWorker(t *testing.T) {
 	require.Equal(t, was, d.o.Text(t, digest))
 }
 
+// anotherExecutable makes the workers so far seem to have had other code. In a test, all have the same executable.
+const anotherExecutable = `update workflow_coordination.sdk_workflows set executable = 'earlier'`
+
 func TestChangedCodeIsSetAsideAndContinuesWithCodeThatFits(t *testing.T) {
 	t.Parallel()
 	d, old := deploy(t, slices.DeleteFunc(append(plainChanges(), managedChanges()...), func(c change) bool { return !c.parks }))
 	require.NoError(t, dbos.Shutdown(old.sdk, time.Minute))
+	d.o.Exec(t, anotherExecutable)
 	const histories = `select string_agg(o::text, '' order by workflow_uuid, function_id) from dbos.operation_outputs o where workflow_uuid not like 'kesita-%'`
 	was := d.o.Text(t, histories)
 

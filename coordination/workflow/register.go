@@ -136,9 +136,6 @@ func bodyOf[P, R any](fn func(Context, P) (R, error)) body {
 				return nil, nil // there is no history to compare with
 			}
 			out, err := fn(r.sdk, in)
-			if r.checking != nil {
-				r.checking.Returned(err)
-			}
 			r.checkEnd(err)
 			if err != nil {
 				return nil, withReplacement(bounded(err))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
 
+	"github.com/kesita/platform/coordination/internal/runfence"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/internal/variables"
@@ -24,8 +25,10 @@ type Config struct {
 	// Managed reports whether a workflow belongs to package workflow, which checks its types itself.
 	Managed func(name, configName string) bool
 	// Exited is nil on a worker. In a process that only checks, it stays open until the process should have
-	// exited. The stopped goroutines wait for it; see Run.hold.
-	Exited  <-chan struct{}
+	// exited. Only in such a process may a probe let the code see a decoding error.
+	Exited <-chan struct{}
+	// Fence refuses the writes that a replay makes without its context.
+	Fence   *runfence.Fence
 	Journal *journal.Journal
 	// Accepted saves the replays that can only lead to these doubts.
 	Accepted variables.Doubts
@@ -34,13 +37,14 @@ type Config struct {
 // Checker replays workflows against the code that is registered with one SDK context. It is safe for
 // concurrent use.
 type Checker struct {
+	// Resumed is called when a replay that stood still has returned after all. It may be nil.
+	Resumed func(workflowID string)
+
 	config    Config
+	ending    ending
 	workflows map[string]*registered
 	// answers has the outcome of each probe and lookup, by its question; see remember.
 	answers sync.Map
-	// unwinding ends, through unwind, when the stopped replays may end.
-	unwinding context.Context
-	unwind    context.CancelFunc
 }
 
 // registered is a workflow's code.
@@ -48,19 +52,14 @@ type registered struct {
 	entry   undocumented.Entry
 	managed bool
 	input   inputType
+	// revealing lets each replay return at once, for a probe that needs its error.
+	revealing bool
 }
 
 // NewChecker returns a Checker for the workflows that are registered now. It first proves with the linked
 // SDK that a replay runs no step and notices a misfit.
 func NewChecker(ctx context.Context, config Config) (*Checker, error) {
-	c := &Checker{config: config, workflows: map[string]*registered{}}
-	c.unwinding, c.unwind = context.WithCancel(context.Background())
-	go func() {
-		if config.Exited != nil {
-			<-config.Exited
-		}
-		c.unwind()
-	}()
+	c := &Checker{config: config, ending: newEnding(config.Exited), workflows: map[string]*registered{}}
 	undocumented.AssumeDataSources(config.SDK)
 	for _, w := range dbos.ListRegisteredWorkflows(config.SDK) {
 		entry, err := undocumented.EntryOf(w)
@@ -138,22 +137,6 @@ func (c *Checker) replayWith(ctx context.Context, w *registered, baseline *Run, 
 	change(&checkpoint)
 	changed.Steps[step] = checkpoint
 	return c.replay(ctx, w, &changed)
-}
-
-// replay returns a Run that is over.
-func (c *Checker) replay(ctx context.Context, w *registered, s *journal.Snapshot) (*Run, error) {
-	r := newRun(s)
-	defer func() { context.AfterFunc(c.unwinding, r.release) }()
-	sdk, err := c.enter(r)
-	if err != nil {
-		return nil, err
-	}
-	go r.call(func() error {
-		_, err := w.entry(sdk, s.Input, s.Serialization)
-		return err
-	})
-	r.await(ctx, c.unwinding, c.unwind)
-	return r, ctx.Err()
 }
 
 // enter returns the context for the Entry of a replay.

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dbos-inc/dbos-transact-golang/dbos"
+
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/internal/variables"
@@ -107,11 +109,16 @@ func (p *prober) examine(ctx context.Context, text []byte, silent bool) Result {
 // revealType returns the type into which the SDK decodes the checkpoint, or nil if the code does not pass on the error.
 func (p *prober) revealType(ctx context.Context) reflect.Type {
 	return remember(p.checker, typeAt(p.question("")), func() (reflect.Type, bool) {
-		r := p.replay(ctx, []byte(poison))
-		if r == nil {
-			return nil, false
+		failures := make(chan error, 1)
+		p.replay(ctx, &registered{revealing: true, entry: func(ctx dbos.Context, input any, serialization string) (any, error) {
+			_, err := p.workflow.entry(ctx, input, serialization)
+			failures <- err
+			return nil, err
+		}}, []byte(poison))
+		if len(failures) == 0 {
+			return nil, p.err == nil
 		}
-		err := r.finish()
+		err := <-failures
 		switch refusal, found := errors.AsType[*json.UnmarshalTypeError](err); {
 		case !found || refusal.Field != "":
 			return nil, true
@@ -212,15 +219,15 @@ func (p *prober) ask(path string, probe func() bool) bool {
 	})
 }
 
-// replay replays with another value in the checkpoint. After an error it returns nil.
-func (p *prober) replay(ctx context.Context, text []byte) (r *Run) {
-	r, p.err = p.checker.replayWith(ctx, p.workflow, p.baseline, p.step, func(s *journal.StoredStep) { s.Output = storedAs(text, s.Serialization) })
+// replay replays with another value in the checkpoint. It may set p.err.
+func (p *prober) replay(ctx context.Context, w *registered, text []byte) (r *Run) {
+	r, p.err = p.checker.replayWith(ctx, w, p.baseline, p.step, func(s *journal.StoredStep) { s.Output = storedAs(text, s.Serialization) })
 	return r
 }
 
 // notices reports whether another value in the checkpoint makes a difference.
 func (p *prober) notices(ctx context.Context, text []byte) bool {
-	r := p.replay(ctx, text)
+	r := p.replay(ctx, p.workflow, text)
 	if p.err != nil {
 		return true
 	}

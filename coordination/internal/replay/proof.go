@@ -12,15 +12,13 @@ import (
 )
 
 // selfTest replays one step against three histories. Each must get its verdict, and
-// the step must neither run nor return during the replay.
+// the step must neither run nor seem to succeed.
 func (c *Checker) selfTest(ctx context.Context) error {
 	var escaped atomic.Bool
 	w := &registered{entry: func(ctx dbos.Context, _ any, _ string) (any, error) {
 		_, err := dbos.RunAsStep(ctx, func(context.Context) (int, error) { escaped.Store(true); return 0, nil }, dbos.WithStepName("a"))
-		if err == nil || !From(ctx).isOver() {
-			escaped.Store(true)
-		}
-		return nil, nil
+		escaped.CompareAndSwap(false, err == nil)
+		return nil, err
 	}}
 	for _, test := range []struct {
 		steps map[int]journal.StoredStep

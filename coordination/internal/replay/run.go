@@ -3,16 +3,15 @@ package replay
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/kesita/platform/coordination/internal/runfence"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/internal/variables"
 )
 
@@ -31,13 +30,14 @@ type Run struct {
 	snapshot *journal.Snapshot
 	// fence is ended from the start, so Kesita's pools and transports refuse every call of the run.
 	fence *runfence.Run
-	// released is closed by release, when the stopped goroutines may end. moved is signalled at each change.
-	released <-chan struct{}
-	release  func()
-	moved    chan struct{}
-	// returned gets the error of the workflow's function, and holds counts the calls of hold.
-	returned chan error
-	holds    atomic.Int64
+	// released is closed when the stopped calls may return, and returned when the workflow's function has. moved is
+	// signalled at each change.
+	released        <-chan struct{}
+	returned, moved chan struct{}
+	// unblock releases the earlier replays, one of which may hold what this one waits for.
+	unblock func()
+	// timeouts counts the handles that may have timed out.
+	timeouts undocumented.Timeouts
 
 	// mu guards the fields below, which no longer change once over is set.
 	mu   sync.Mutex
@@ -59,16 +59,12 @@ type Run struct {
 	// refused is set when a call of the code has failed only because this is a replay. What the code does
 	// afterwards says nothing.
 	refused bool
-	// timeouts counts the handles that may have timed out.
-	timeouts int
 }
 
 func newRun(s *journal.Snapshot) *Run {
-	released := make(chan struct{})
 	r := &Run{
-		snapshot: s, fence: runfence.New(nil).Begin(s.WorkflowID, nil), released: released, moved: make(chan struct{}, 1),
+		snapshot: s, fence: runfence.New(nil).Begin(s.WorkflowID, nil), returned: make(chan struct{}), moved: make(chan struct{}, 1),
 		unread: map[int]bool{}, sites: map[int]uint64{}, last: -1, beyond: -1,
-		release: sync.OnceFunc(func() { close(released) }), returned: make(chan error, 1),
 	}
 	r.fence.End()
 	for number := range s.Steps {
@@ -102,7 +98,7 @@ func (c runContext) Value(key any) any {
 	case runfence.Key{}:
 		r.note(func() {
 			r.doubt(variables.DoubtOutside, "%s, the code uses a database or the network outside a step", r.position())
-			r.refused = true
+			r.refused, r.over = true, true
 		})
 		return r.fence
 	}
@@ -111,7 +107,7 @@ func (c runContext) Value(key any) any {
 		r.note(func() { r.parallel = true })
 	case undocumented.FailedDecoding:
 		r.note(func() { r.misfit("%s no longer decodes into the code's type", r.lastResult()) })
-		r.hold()
+		r.Stop()
 	case undocumented.OtherAsker:
 	}
 	return c.Context.Value(key)
@@ -132,13 +128,13 @@ func (r *Run) note(change func()) {
 
 // misfit and doubt record a finding. The caller holds mu.
 func (r *Run) misfit(format string, args ...any) {
-	if r.finding.Verdict != Misfit && !r.refused {
+	if r.finding.Verdict != Misfit {
 		r.finding = misfit(format, args...)
 	}
 }
 
 func (r *Run) doubt(kind variables.Doubts, format string, args ...any) {
-	if !r.finding.Doubts.Has(kind) && !r.refused {
+	if !r.finding.Doubts.Has(kind) {
 		r.finding = r.finding.and(doubt(kind, format, args...))
 	}
 }
@@ -195,7 +191,7 @@ func (r *Run) Read(step int) {
 // Misfit records that the history does not fit, and why.
 func (r *Run) Misfit(why string) { r.note(func() { r.misfit("%s", why) }) }
 
-// Reach records that the code makes a call which has no checkpoint, and stops the goroutine.
+// Reach records that the code makes a call which has no checkpoint, and then calls Stop.
 func (r *Run) Reach(step int, name string) {
 	r.reach(step, name)
 	r.Stop()
@@ -230,11 +226,23 @@ func (r *Run) isTimer(step int) bool {
 	return s.CompletedAt-s.StartedAt < shortSleep && !undocumented.InParallelStep()
 }
 
-// Stop blocks the calling goroutine until the replay is released, and then ends it. It returns only on the
-// goroutine of a parallel step, whose call must then fail.
+// Stop blocks the calling goroutine until the replay is released. The call that it belongs to must then fail.
 func (r *Run) Stop() {
-	if r.hold(); !undocumented.InParallelStep() {
-		runtime.Goexit()
+	if r.isReleased() {
+		time.Sleep(timing.Batch) //nolint:forbidigo // code that ignores its errors must not spin
+		return
+	}
+	parallel := undocumented.InParallelStep()
+	r.note(func() { r.halted = r.halted || !parallel })
+	<-r.released
+}
+
+func (r *Run) isReleased() bool {
+	select {
+	case <-r.released:
+		return true
+	default:
+		return false
 	}
 }
 
@@ -254,7 +262,7 @@ func (r *Run) met(m undocumented.Mismatch) {
 	default:
 		r.Misfit(difference(m.Step, r.nameAt(m.Step), m.Called))
 	}
-	r.hold()
+	r.Stop()
 	m.Conceal("the replay has ended")
 }
 
@@ -265,8 +273,7 @@ func (r *Run) timesOut(step int) (yes bool) {
 		if r.nameAt(step) != "" {
 			r.unread[step] = true
 		}
-		r.timeouts++
-		if yes = (r.unread[step] || r.isTimer(step+1)) && r.timeouts <= undocumented.MostTimeouts; yes {
+		if yes = (r.unread[step] || r.isTimer(step+1)) && r.timeouts.Allow(step); yes {
 			r.doubt(variables.DoubtGap, "the code waits for a child at step %d, where the history has no such wait, so it timed out or is new", step)
 		}
 	})
@@ -328,7 +335,7 @@ func (r *Run) Other() {
 			r.doubt(variables.DoubtStalled, "%s, the code makes a call that has no checkpoint, such as reading a stream, and cannot be followed further", r.position())
 		}
 	})
-	r.hold()
+	r.Stop()
 }
 
 // NoQueue implements undocumented.Journal. An application that registers a queue after the launch has no
@@ -351,5 +358,5 @@ func (r *Run) NoQueue(step int, child string) {
 	default:
 		r.Misfit(difference(step, recorded, child))
 	}
-	r.hold()
+	r.Stop()
 }

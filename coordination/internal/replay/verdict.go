@@ -23,7 +23,6 @@ func (r *Run) call(function func() error) {
 		})
 	}()
 	err := function()
-	r.Returned(err)
 	r.note(func() {
 		r.end = "ends"
 		switch {
@@ -55,26 +54,24 @@ func (r *Run) anyFailed() bool {
 	return false
 }
 
-// await returns when the replay has nothing more to show, and freezes what it has found. If it stands
-// still, await first calls unwind, which ends unwinding and so releases the other replays.
-func (r *Run) await(ctx, unwinding context.Context, unwind func()) {
+// await returns when the replay has nothing more to show, and freezes what it has found.
+func (r *Run) await(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, timing.ReplayLimit)
 	defer cancel()
 	for quiet := false; !quiet; {
 		r.mu.Lock()
-		wait, othersHeld := r.patience(), unwinding.Err() == nil
+		wait := r.patience()
 		r.mu.Unlock()
+		still := time.AfterFunc(timing.ReplayQuiet/2, r.standsStill)
 		select {
 		case <-r.moved:
 			quiet = wait == 0
 		case <-time.After(wait):
-			if quiet = len(r.moved) == 0; quiet && wait == timing.ReplayStall && othersHeld {
-				unwind()
-				quiet = false
-			}
+			quiet = len(r.moved) == 0
 		case <-ctx.Done():
 			quiet = true
 		}
+		still.Stop()
 	}
 	r.note(func() { r.over = true })
 }
