@@ -49,7 +49,7 @@ func unlinkARM64(code []byte, entry uintptr) map[int]uintptr {
 			words.PutUint32(code[at:], 0)
 		case word&0x9f000000 == 0x90000000: // ADRP has the page, and the next instruction the offset
 			if next>>22 == 0b1001000100 { // ADD
-				pages := int32(word>>5<<13|word>>29&3<<11) >> 11                           
+				pages := int32(word>>5<<13|word>>29&3<<11) >> 11
 				references[at] = here&^0xfff + uintptr(pages)<<12 + uintptr(next>>10&0xfff)
 			}
 			words.PutUint64(code[at:], uint64(next&^(0xfff<<10)))

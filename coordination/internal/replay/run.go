@@ -102,7 +102,7 @@ func (c runContext) Value(key any) any {
 	case runfence.Key{}:
 		r.note(func() {
 			r.doubt(variables.DoubtOutside, "%s, the code uses a database or the network outside a step", r.position())
-			r.refused = true
+			r.refused, r.over = true, true
 		})
 		return r.fence
 	}
@@ -132,13 +132,13 @@ func (r *Run) note(change func()) {
 
 // misfit and doubt record a finding. The caller holds mu.
 func (r *Run) misfit(format string, args ...any) {
-	if r.finding.Verdict != Misfit && !r.refused {
+	if r.finding.Verdict != Misfit {
 		r.finding = misfit(format, args...)
 	}
 }
 
 func (r *Run) doubt(kind variables.Doubts, format string, args ...any) {
-	if !r.finding.Doubts.Has(kind) && !r.refused {
+	if !r.finding.Doubts.Has(kind) {
 		r.finding = r.finding.and(doubt(kind, format, args...))
 	}
 }
