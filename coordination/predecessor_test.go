@@ -94,10 +94,11 @@ func TestANewWorkerLeavesToTheLease(t *testing.T) {
 			t.Cleanup(func() { require.NoError(t, server.Close(context.WithoutCancel(t.Context()))) })
 			d := fixture.NewOn(t, server)
 			peer := killedUnseen(t, d, "one", c.phase)
+			d.Exec(t, d.OwnerURL, `update workflow_coordination.executor set rejoins = true`)
 			c.then(t, d)
 			o := harness.Watch(t, d)
 			awaitLooks(t, o, launchEarly(t, o, config(d), single), 7)
-			require.Equal(t, "active", o.Lease(t, peer))
+			require.Equal(t, "true", o.Text(t, `select vanished is null from workflow_coordination.executor where executor_id = $1::uuid`, peer))
 		})
 	}
 }

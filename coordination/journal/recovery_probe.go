@@ -15,7 +15,7 @@ var ErrProbeLost = errors.New("the probe or its queue was changed by somebody el
 // one from being sent.
 func (j *Journal) CollectProbe(ctx context.Context) (succeeded bool, err error) {
 	var underWay bool
-	if err := j.control.QueryRow(ctx, recoveryQueries.Get("collect_probe"), j.ProbeQueue()).Scan(&succeeded, &underWay); err != nil {
+	if err := j.control.QueryRow(ctx, recoveryQueries.Get("collect_probe"), j.ProbeQueue(), j.executor).Scan(&succeeded, &underWay); err != nil {
 		return false, fmt.Errorf("delete probe: %w", err)
 	}
 	if !succeeded && !underWay {

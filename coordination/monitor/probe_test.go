@@ -153,6 +153,18 @@ func TestAStopDoesNotWaitForAnOutstandingProbe(t *testing.T) {
 	require.Less(t, time.Since(began), b.timing.Probe/4)
 }
 
+// The answer to a claim is lost in an outage, and a server that replaces another may lack the probe's outcome.
+func TestProbe_IsSentAgainIfItWasClaimedBeforeAnOutage(t *testing.T) {
+	t.Parallel()
+	d := fixture.Copy(t)
+	b := set(t, d, 10*time.Second)
+	b.observer.Exec(t, `insert into dbos.workflow_status (workflow_uuid, name, queue_name, status, started_at_epoch_ms)
+		values ($1, 'kesita.probe', $1, 'PENDING', 1)`, b.queue)
+	b.observer.Exec(t, `update workflow_coordination.executor set executor_id = right($1, 36)::uuid, any_login = true, returned_at = now() where executor_id = $2`,
+		b.queue, d.Executor(t, time.Hour.Milliseconds()))
+	require.NoError(t, b.RunOnce(t.Context()))
+}
+
 // A client that acts on all workflows or all queues also meets the probe.
 func TestProbe_IsSentAgainAfterAClientHasInterfered(t *testing.T) {
 	t.Parallel()

@@ -91,10 +91,7 @@ func suffer(t *testing.T, d *fixture.Database, p profile, c outage) []*harness.W
 	}
 	o.Open(t, "a")
 	o.AwaitStatus(t, "SUCCESS", "a")
-	if c.least == c.most {
-		require.Equal(t, fmt.Sprint(1+c.least), o.Text(t, `select recovery_attempts from dbos.workflow_status where workflow_uuid = 'a'`),
-			"an outage that ends the worker costs an attempt, a shorter one none")
-	}
+	require.Equal(t, "1", o.Text(t, `select recovery_attempts from dbos.workflow_status where workflow_uuid = 'a'`), "an outage costs no attempt")
 	for queue, id := range map[string]string{"orders": "next", "children": "last"} {
 		harness.Submit(t, d, queue, "shop.sleep", id)
 		o.AwaitStatus(t, "SUCCESS", id)

@@ -47,9 +47,11 @@ select held, parked from workflow_coordination.return_set_aside($1, $2, $3, $4)
 -- name: collect_probe
 -- Deletes the probe $1 unless it is still on its way through its own queue. Returns whether it had
 -- succeeded, and whether it is on its way. A client may have cancelled, deleted, delayed or resumed
--- it, or deleted or limited its queue.
+-- it, or deleted or limited its queue. A claim from before the executor's last outage may have no run.
 with done as (
-    delete from dbos.workflow_status where workflow_uuid = $1 and (status in ('ENQUEUED', 'PENDING') and queue_name = $1) is not true
+    delete from dbos.workflow_status where workflow_uuid = $1
+       and ((status in ('ENQUEUED', 'PENDING') and queue_name = $1) is not true
+            or status = 'PENDING' and started_at_epoch_ms < (select extract(epoch from e.returned_at) * 1000 from workflow_coordination.executor e where e.executor_id = $2))
     returning workflow_uuid, status = 'SUCCESS' and queue_name is distinct from '_dbos_internal_queue' as succeeded
 ), input as (
     delete from dbos.workflow_input where workflow_uuid = (select workflow_uuid from done)
