@@ -123,7 +123,7 @@ func newAdoptedApp(config dbos.Config, options []Option, logger *slog.Logger) (*
 	a := &adoptedApp{r: r, config: config, launched: make(chan struct{}), stopped: make(chan struct{})}
 	a.runs = plain.NewRuns(plain.Config{
 		Timing: r.config.Timing, Log: r.log, Fence: r.fence, CheckLease: r.checkLease, Trip: r.watchdog.Trip, Verdict: r.watchdog.Verdict(), Claim: a.claim,
-		Traces: &r.traces,
+		Traces: &r.traces, Unserved: r.watchdog.ExcusedWithin,
 		// The journal is opened later.
 		WasPutBack: func(ctx context.Context, id string, step int) (bool, error) {
 			return r.journal.WasPutBack(ctx, id, step)
@@ -370,10 +370,7 @@ func (a *adoptedApp) begin() {
 	}
 	close(a.launched)
 	a.warnOfUnsetVersion(r.sdk)
-	services := []loop.Service{a.served, duringDrain{a.waits}}
-	if a.shared != nil {
-		services = append(services, loop.New(loop.Every(r.config.Timing.QueuePoll), a.excuseFullPool))
-	}
+	services := []loop.Service{a.served, duringDrain{a.waits}, loop.New(loop.Every(r.config.Timing.QueuePoll), a.excuseFullPool)}
 	watch := monitor.Config{Served: a.served.Served, InPlainStep: plainRuns{managedRuns{r}, a.runs}.inStep}
 	r.begin(r.sdk, append(a.served.Served(), r.journal.ProbeQueue()), watch, services...)
 }
@@ -431,9 +428,16 @@ func (a *adoptedApp) warnOfUnsetVersion(ctx context.Context) {
 }
 
 // excuseFullPool keeps the watchdog from ending the process because the probe and the polls get no connection from
-// a pool that the application shares. Its statements may take any time, and may use every connection.
+// a pool that the application shares, as SystemDBPool or in workflow.RunTransaction. Its statements may take any time,
+// and may use every connection.
 func (a *adoptedApp) excuseFullPool(context.Context) {
-	if stat := a.config.SystemDBPool.Stat(); stat.AcquiredConns() >= stat.MaxConns() {
+	pool := a.r.sdkPool
+	if a.shared != nil {
+		pool = a.config.SystemDBPool
+	} else if !a.r.host.InTransaction() {
+		return
+	}
+	if stat := pool.Stat(); stat.AcquiredConns() >= stat.MaxConns() {
 		a.r.watchdog.Progress(partProbe, time.Now())
 		a.r.watchdog.Excuse()
 	}

@@ -26,7 +26,10 @@ func (m managedRuns) Active() map[string]time.Time       { return m.r.host.Activ
 func (m managedRuns) Between() []workflow.Run            { return m.r.host.Between() }
 func (m managedRuns) Knows(name, configName string) bool { return m.r.host.Knows(name, configName) }
 
-func (m managedRuns) RanSince(id string, since time.Time) bool { return m.r.host.RanSince(id, since) }
+// RanSince implements recovery.Host. It leaves out a run that has met an outage, which explains why its outcome is missing.
+func (m managedRuns) RanSince(id string, since time.Time) bool {
+	return m.r.host.RanSince(id, since) && !m.r.watchdog.ExcusedWithin(time.Since(since))
+}
 
 func (managedRuns) inRun(ctx context.Context) bool {
 	_, managed := runfence.From(ctx)
@@ -41,8 +44,9 @@ func (managedRuns) fenceOf(ctx context.Context) *runfence.Run {
 // surrender does nothing, because a run of package workflow notices that its fence has ended.
 func (managedRuns) surrender(string) {}
 
-// noteFault does nothing, because package workflow examines the errors of its steps.
+// noteFault and noteRefusal do nothing, because package workflow examines the errors of its steps.
 func (managedRuns) noteFault(context.Context, error) {}
+func (managedRuns) noteRefusal(context.Context)      {}
 
 // plainRuns adds the workflows that are registered directly with the SDK.
 type plainRuns struct {
@@ -56,6 +60,7 @@ func (p plainRuns) inRun(ctx context.Context) bool {
 func (p plainRuns) fenceOf(ctx context.Context) *runfence.Run { return p.plain.FenceOf(ctx) }
 func (p plainRuns) surrender(workflowID string)               { p.plain.Surrender(workflowID) }
 func (p plainRuns) noteFault(ctx context.Context, err error)  { p.plain.Fault(ctx, err) }
+func (p plainRuns) noteRefusal(ctx context.Context)           { p.plain.Refused(ctx) }
 
 // Running implements monitor.Host.
 func (p plainRuns) Running() []string {

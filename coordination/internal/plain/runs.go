@@ -28,6 +28,8 @@ type Config struct {
 	Traces *tracing.Runs
 	// CheckLease asks the database whether this executor may continue.
 	CheckLease func(ctx context.Context) (left time.Duration, err error)
+	// Unserved reports whether the database or a pool has failed to serve this process within the given time.
+	Unserved func(within time.Duration) bool
 	// Trip tells the watchdog to end this process. Verdict is closed once the watchdog has decided
 	// to.
 	Trip    func(reason event.Reason, attrs ...slog.Attr)
@@ -172,6 +174,12 @@ func (r *Runs) managed(ctx context.Context) (_ *runfence.Run, found bool) {
 		}
 	}
 	return managed, found
+}
+
+// sentByManaged reports whether a statement comes from a run of package workflow, and not from the SDK on its behalf.
+func (r *Runs) sentByManaged(ctx context.Context) bool {
+	run, _ := r.managed(ctx)
+	return run != nil && !undocumented.CalledBySDK()
 }
 
 // of returns the record of the plain run that a call with ctx belongs to, or nil. On the goroutine of

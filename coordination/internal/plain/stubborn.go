@@ -48,6 +48,14 @@ func (r *Runs) noteRefusal(ctx context.Context, own *run) {
 	}
 }
 
+// Refused is called when a discarded run is refused a connection of the application, or a request. The SDK tries a step
+// again whatever its error is, so a step with many retries makes its run stubborn too.
+func (r *Runs) Refused(ctx context.Context) {
+	if own := r.of(ctx); own != nil && undocumented.InStep() {
+		r.noteRefusal(ctx, own)
+	}
+}
+
 // adoptCaller treats the calling goroutine as part of a discarded run from now on. The caller holds mu.
 func (r *Runs) adoptCaller(own *run) {
 	if d := own.departure; d != nil && r.caller() == nil {

@@ -1,7 +1,6 @@
 package runfence
 
 import (
-	"math/bits"
 	"slices"
 	"time"
 )
@@ -10,6 +9,8 @@ import (
 type reliance struct {
 	// steps has a bit for each checkpoint that the run has read or written.
 	steps []uint64
+	// continued is how often workflow.Continue has replaced the history to which they belong.
+	continued int64
 	// covered is when the run began, or sent its latest checkpoint. If that is still there, so are the writes before it.
 	covered time.Time
 	// wrote is when a step of the run last may have written. cutOff is when one of its statements lost its connection
@@ -32,6 +33,11 @@ func (r *Run) Recorded(step int, sent time.Time) {
 	r.covered = later(r.covered, sent)
 }
 
+// Continued notes that the run relies on a history that workflow.Continue has begun, for the given time. r may be nil.
+func (r *Run) Continued(times int64) {
+	r.note(func(time.Time) { r.continued = times })
+}
+
 // Wrote notes that a step of the run may just have written. r may be nil.
 func (r *Run) Wrote() {
 	r.note(func(now time.Time) { r.wrote = now })
@@ -39,15 +45,6 @@ func (r *Run) Wrote() {
 
 func (r *Run) cut() {
 	r.note(func(now time.Time) { r.cutOff = now })
-}
-
-// committed moves the time of the run's writes to that of their commit.
-func (r *Run) committed() {
-	r.note(func(now time.Time) {
-		if r.wrote.After(r.covered) {
-			r.wrote = now
-		}
-	})
 }
 
 func (r *Run) note(change func(now time.Time)) {
@@ -67,9 +64,12 @@ func later(a, b time.Time) time.Time {
 
 // Account is what the runs of a process rely on, by workflow ID.
 type Account struct {
-	// Running may continue if the server has their claims, and Checkpoints many checkpoints up to LastSteps.
+	// Running may continue if the server has their claims, and Checkpoints many consecutive checkpoints that end with
+	// LastSteps. A run has one entry for each such series, because a replay passes some checkpoints without reading them.
 	Running                []string
 	LastSteps, Checkpoints []int32
+	// Continued says for each entry how often the workflow's history has been replaced.
+	Continued []int64
 	// Discarded have been ended already, or must be, because the server may have lost a write of their current step.
 	Discarded []string
 	// CutOff are those of Discarded that may have brought the server down.
@@ -99,22 +99,27 @@ func (f *Fence) Account(running []string, kept time.Time) (a Account) {
 		case run.Ended(), later(relied.wrote, stray).After(certain):
 			a.Discarded = append(a.Discarded, id)
 		default:
-			last, count := relied.checkpoints()
-			a.Running, a.LastSteps, a.Checkpoints = append(a.Running, id), append(a.LastSteps, last), append(a.Checkpoints, count)
+			a.add(id, relied)
 		}
 	}
 	return a
 }
 
-func (r reliance) checkpoints() (last, count int32) {
-	for i, word := range r.steps {
-		last, count = int32(64*i+bits.Len64(word)-1), count+int32(bits.OnesCount64(word)) //nolint:gosec // the journal's step numbers have 32 bits
+// add lists a run that may continue. Its first entry may be an empty series.
+func (a *Account) add(id string, r reliance) {
+	var count int32
+	for step := range int32(64*len(r.steps) + 1) {
+		if int(step/64) < len(r.steps) && r.steps[step/64]&(1<<(step%64)) != 0 {
+			count++
+		} else if count > 0 || step == 0 {
+			a.Running, a.LastSteps, a.Checkpoints = append(a.Running, id), append(a.LastSteps, step-1), append(a.Checkpoints, count)
+			a.Continued, count = append(a.Continued, r.continued), 0
+		}
 	}
-	return last, count
 }
 
-// wroteWithoutRun notes that a step may just have written with a context that belongs to no run. It could be the step of any run.
-func (f *Fence) wroteWithoutRun() {
+// WroteWithoutRun notes that a step may just have written with a context that belongs to no run. It could be the step of any run.
+func (f *Fence) WroteWithoutRun() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.strayWrite = time.Now()

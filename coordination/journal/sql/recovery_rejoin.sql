@@ -3,7 +3,9 @@
 -- there is there too.
 
 -- check_runs returns those of the workflows p_running whose runs must be discarded, because the executor lacks the
--- claim, or because fewer than p_counts checkpoints up to the steps p_lasts exist.
+-- claim, or because one of the p_counts checkpoints that end with the steps p_lasts is missing. So must the parent of
+-- a claim that has no run any more, because the child's handle may hold an outcome that is gone, and a run whose history
+-- has been replaced p_continued times, if the server has an earlier one.
 --
 -- The worker itself puts back the claims of discarded runs, and those of p_discarded. This function puts back two kinds:
 --
@@ -13,7 +15,7 @@
 --     checkpoints are gone. They are delayed by p_delay_ms, so that such an outcome meets no claim.
 --
 -- Locks: the caller's lease FOR KEY SHARE, then the workflows' rows, SKIP LOCKED. A skipped claim is later found as a stray.
-create or replace function workflow_coordination.check_runs(p_executor uuid, p_running text[], p_lasts integer[], p_counts integer[],
+create or replace function workflow_coordination.check_runs(p_executor uuid, p_running text[], p_lasts integer[], p_counts integer[], p_continued bigint[],
     p_discarded text[], p_cut_off text[], p_crashed boolean, p_delay_ms bigint, p_max_attempts integer, p_claim_ceiling integer) returns text[]
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 declare
@@ -34,19 +36,26 @@ begin
     update dbos.workflow_status w set status = 'DELAYED', delay_until_epoch_ms = floor(extract(epoch from clock_timestamp()) * 1000) + p_delay_ms
      where w.workflow_uuid = any (left_over) and w.status = 'ENQUEUED';
     return array(
-        select r.id from unnest(p_running, p_lasts, p_counts) r (id, last_step, checkpoints)
-         where r.checkpoints > (select count(*) from dbos.operation_outputs o where o.workflow_uuid = r.id and o.function_id <= r.last_step)
+        select distinct r.id from unnest(p_running, p_lasts, p_counts, p_continued) r (id, last_step, checkpoints, continued)
+         where r.checkpoints > (select count(*) from dbos.operation_outputs o where o.workflow_uuid = r.id and o.function_id between r.last_step - r.checkpoints + 1 and r.last_step)
+            or r.continued > 0 and not exists (
+               select from dbos.operation_outputs o
+                where (o.workflow_uuid, o.function_id, o.function_name, o.output) = (r.id, 0, 'kesita.continued', workflow_coordination.encoded(to_json(r.continued))))
+            or r.id in (select w.parent_workflow_id from dbos.workflow_status w where w.workflow_uuid = any (left_over))
             or r.id not in (select unnest(claims)) and not exists (
                select from dbos.workflow_status w where w.workflow_uuid = r.id and w.status = 'CANCELLED' and w.executor_id = p_executor::text));
 end
 $$;
 
--- is_idle returns whether an executor is connected, and holds nothing that a takeover would free.
+-- is_idle returns whether an executor is connected, and holds nothing that a takeover would free. That includes a claim
+-- that it has not committed yet, because nothing limits an idle transaction on a pool that the application shares.
 create or replace function workflow_coordination.is_idle(p_executor uuid) returns boolean
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 begin
     return not exists (select from workflow_coordination.own_claims(p_executor))
        and not exists (select from workflow_coordination.handover h where h.executor_id = p_executor)
+       and not exists (select from pg_stat_get_activity(null) s join pg_locks l on l.pid = s.pid
+                        where s.application_name = 'kesita:' || p_executor and s.backend_xid is not null and l.relation = 'dbos.workflow_status'::regclass)
        and workflow_coordination.is_connected(p_executor);
 end
 $$;
