@@ -224,7 +224,7 @@ func TestAPatchBeforeAWaitAndAHandleThatTimedOutAreNoMisfits(t *testing.T) {
 	thenStep, thenWait := calls(impatient, named("after"), recvGo), calls(impatient, recvGo)
 	d, old := deploy(t, append(pick("patched", "patched-before-open-step"),
 		change{name: "then-step", before: thenStep, after: thenStep, steps: 3}, change{name: "then-wait", before: thenWait, after: thenWait, steps: 2}))
-	require.Contains(t, d.replay(t, "v-1", after, "KESITA_REPLAY=check").report, "doubtful 2, fits 2")
+	require.Contains(t, d.replay(t, "v-1", after, "KESITA_REPLAY=check").report, ": fits 4\n")
 	require.NoError(t, dbos.Shutdown(old.sdk, time.Minute))
 	next := d.launch(t, "v-1", after)
 	d.wake(t, next)

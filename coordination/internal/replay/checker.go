@@ -77,7 +77,7 @@ func NewChecker(ctx context.Context, config Config) (*Checker, error) {
 	return c, nil
 }
 
-// Check replays one workflow. An error means that ctx has ended, or that the SDK is not supported.
+// Check replays one workflow. An error means that ctx has ended, that a query has failed, or that the SDK is not supported.
 func (c *Checker) Check(ctx context.Context, s *journal.Snapshot) (Result, error) {
 	w := c.workflows[journal.SDKName(s.Name, s.ConfigName)]
 	queues, unserved := c.config.Queues, "this binary does not listen to the queue "+quote(s.Queue)

@@ -42,6 +42,17 @@ func (c *Checker) replay(ctx context.Context, w *registered, s *journal.Snapshot
 	if err != nil {
 		return nil, err
 	}
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	r.metQuarantine = func(wait skippedWait) bool {
+		return remember(c, wait, func() (quarantined, sure bool) {
+			quarantined, _, err := c.config.Journal.AwaitedAt(ctx, wait.workflowID, wait.step, wait.awaited, wait.timed)
+			if err != nil {
+				fail(err)
+			}
+			return quarantined, err == nil
+		})
+	}
 	sdk, release := dbos.WithCancel(sdk)
 	held, letFail := context.WithCancel(sdk)
 	r.released, r.unblock = held.Done(), c.ending.begin
@@ -70,7 +81,7 @@ func (c *Checker) replay(ctx context.Context, w *registered, s *journal.Snapshot
 		case <-time.After(timing.ReplayStall):
 		}
 	}
-	return r, ctx.Err()
+	return r, context.Cause(ctx)
 }
 
 // standsStill is called when the code has made no call for a while.

@@ -38,6 +38,8 @@ type Run struct {
 	unblock func()
 	// timeouts counts the handles that may have timed out.
 	timeouts undocumented.Timeouts
+	// metQuarantine reports whether a quarantine can have ended a wait.
+	metQuarantine func(skippedWait) bool
 
 	// mu guards the fields below, which no longer change once over is set.
 	mu   sync.Mutex
@@ -45,6 +47,8 @@ type Run struct {
 	// unread has the checkpoints that the code has not asked for, and last is the step that it asked for last.
 	unread map[int]bool
 	last   int
+	// skipped is the step of the latest skippedWait.
+	skipped int
 	// sites has the undocumented.CallSite of each checkpoint that the SDK has read.
 	sites map[int]uint64
 	// parallel is set once the code has called dbos.Go. halted is set when its function has returned or
@@ -249,9 +253,6 @@ func (r *Run) isReleased() bool {
 // met handles the SDK's finding that a checkpoint has another name than the call.
 func (r *Run) met(m undocumented.Mismatch) {
 	switch {
-	case m.MayBeTimeout() && r.timesOut(m.Step):
-		m.TimeOut()
-		return
 	case m.Recorded == unrecorded:
 		r.reach(m.Step, m.Called)
 	case m.Recorded == renamed:
@@ -266,22 +267,41 @@ func (r *Run) met(m undocumented.Mismatch) {
 	m.Conceal("the replay has ended")
 }
 
-// timesOut reports whether to give a timeout to the GetResult of a handle that has no checkpoint of its own.
-// It may have had one if the history goes on.
-func (r *Run) timesOut(step int) (yes bool) {
-	r.note(func() {
-		if r.nameAt(step) != "" {
-			r.unread[step] = true
-		}
-		if yes = (r.unread[step] || r.isTimer(step+1)) && r.timeouts.Allow(step); yes {
-			r.doubt(variables.DoubtGap, "the code waits for a child at step %d, where the history has no such wait, so it timed out or is new", step)
-		}
-	})
+// skipsWait reports whether the call is the GetResult of a handle that has no checkpoint, although the history goes on.
+// Await then ends it as a worker does; see skipped_wait.go in package plain.
+func (r *Run) skipsWait(step int) (yes bool) {
+	if r.nameAt(step) != undocumented.GetResultStep && undocumented.LooksUpResult() {
+		r.note(func() { r.skipped, yes = step, (r.unread[step] || r.isTimer(step+1)) && r.timeouts.Allow(step) })
+	}
 	return yes
+}
+
+// Await implements undocumented.Journal.
+func (r *Run) Await(awaited string, timed bool) (quarantined bool) {
+	r.mu.Lock()
+	wait := skippedWait{r.snapshot.WorkflowID, r.skipped, awaited, timed}
+	r.mu.Unlock()
+	if quarantined = r.metQuarantine(wait); !quarantined && !timed {
+		r.note(func() {
+			r.doubt(variables.DoubtGap, "the code waits for a child at step %d, where the history has no such wait, so it failed or is new", wait.step)
+		})
+	}
+	return quarantined
+}
+
+// skippedWait describes such a call.
+type skippedWait struct {
+	workflowID string
+	step       int
+	awaited    string
+	timed      bool
 }
 
 // Checkpoint implements undocumented.Journal.
 func (r *Run) Checkpoint(step int) undocumented.Row {
+	if r.skipsWait(step) {
+		return nil
+	}
 	stored, site := r.snapshot.Steps[step], undocumented.CallSite()
 	if stored.Name = r.nameAt(step); stored.Name == "" {
 		return journal.StoredStep{Name: unrecorded}.Columns(step)

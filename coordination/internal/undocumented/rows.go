@@ -100,24 +100,24 @@ var errNoDatabase = errors.New("this statement is not part of a replay")
 
 // standIn is a dbos.Pool, and each of its transactions. It passes every statement to a function, which
 // returns nil if it has no answer.
-type standIn func(sql string, args []any) dbos.Row
+type standIn func(ctx context.Context, sql string, args []any) dbos.Row
 
-func (s standIn) QueryRow(_ context.Context, sql string, args ...any) dbos.Row {
-	if row := s(sql, args); row != nil {
+func (s standIn) QueryRow(ctx context.Context, sql string, args ...any) dbos.Row {
+	if row := s(ctx, sql, args); row != nil {
 		return row
 	}
 	return failedRow{errNoDatabase}
 }
 
-func (s standIn) Exec(_ context.Context, sql string, args ...any) (dbos.Result, error) {
-	if s(sql, args) == nil {
+func (s standIn) Exec(ctx context.Context, sql string, args ...any) (dbos.Result, error) {
+	if s(ctx, sql, args) == nil {
 		return nil, errNoDatabase
 	}
 	return oneRow{}, nil
 }
 
-func (s standIn) Query(_ context.Context, sql string, args ...any) (dbos.Rows, error) {
-	s(sql, args)
+func (s standIn) Query(ctx context.Context, sql string, args ...any) (dbos.Rows, error) {
+	s(ctx, sql, args)
 	return nil, errNoDatabase
 }
 

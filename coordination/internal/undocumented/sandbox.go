@@ -97,7 +97,7 @@ func start(ctx dbos.Context, _ bool) (bool, error) {
 // Begin returns a context that has the values of ctx and the SDK's state of a new run with these options.
 func (s *Sandbox) Begin(ctx context.Context, options ...dbos.WorkflowOption) (context.Context, error) {
 	started := make(chan context.Context, 1)
-	starter := s.detach(context.WithValue(context.WithoutCancel(ctx), startKey{}, started), s.starter, func(sql string, args []any) dbos.Row {
+	starter := s.detach(context.WithValue(context.WithoutCancel(ctx), startKey{}, started), s.starter, func(_ context.Context, sql string, args []any) dbos.Row {
 		for _, table := range []string{"workflow_status", "workflow_input"} {
 			if row := inserted(table, sql, args); row != nil {
 				return row.Answer(sql)
@@ -123,8 +123,11 @@ func (s *Sandbox) Begin(ctx context.Context, options ...dbos.WorkflowOption) (co
 // Journal is what a replay reads in place of the database. Its methods run on the goroutines of the
 // workflow, and may block them.
 type Journal interface {
-	// Checkpoint returns the checkpoint of a step. If it returned nil, the step would run.
+	// Checkpoint returns the checkpoint of a step. If it returned nil, the step would run, except that the GetResult of
+	// a handle goes on to Await.
 	Checkpoint(step int) Row
+	// Await ends such a wait: with the quarantine of the awaited workflow, or else with a timeout. timed says that it has one.
+	Await(awaited string, timed bool) (quarantined bool)
 	// Patch returns the checkpoint by which dbos.Patch decides: the one at this step, or else any later
 	// one. It may return nil.
 	Patch(step int) Row
@@ -136,12 +139,17 @@ type Journal interface {
 
 // Enter returns the context for an Entry. state comes from Begin, or is derived from its result.
 func (s *Sandbox) Enter(state context.Context, journal Journal) dbos.Context {
-	entered := s.detach(state, s.sdk, func(sql string, args []any) dbos.Row {
+	entered := s.detach(state, s.sdk, func(ctx context.Context, sql string, args []any) dbos.Row {
 		reads := func(table string) bool { return strings.HasPrefix(sql, "SELECT ") && strings.Contains(sql, "."+table) }
 		_, numbered := argument[any](args, 1).(int)
 		switch step := argument[int](args, 1); {
 		case reads("workflow_status") && strings.HasPrefix(sql, "SELECT status FROM ") && len(args) == 1:
 			return Row{"status": dbos.WorkflowStatusPending}.Answer(sql)
+		case len(args) == 1 && PollsForResult():
+			if _, timed := ctx.Deadline(); journal.Await(AwaitedWorkflow(args), timed) {
+				return Row{"status": dbos.WorkflowStatusMaxRecoveryAttemptsExceeded}.Answer(sql)
+			}
+			return failedRow{HandleTimeout()}
 		case !reads("operation_outputs") || len(args) != 2 || !numbered:
 			journal.Other()
 			return nil
