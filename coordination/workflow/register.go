@@ -132,8 +132,11 @@ func bodyOf[P, R any](fn func(Context, P) (R, error)) body {
 			if err := r.begin(); err != nil {
 				return nil, err
 			}
-			if r.checking != nil && !r.replaying() {
-				return nil, nil // there is no history to compare with
+			if r.checking != nil {
+				if !r.replaying() {
+					return nil, nil // there is no history to compare with
+				}
+				defer r.checking.Bar()()
 			}
 			out, err := fn(r.sdk, in)
 			r.checkEnd(err)

@@ -55,10 +55,10 @@ func (c *Checker) replay(ctx context.Context, w *registered, s *journal.Snapshot
 	}
 	sdk, release := dbos.WithCancel(sdk)
 	held, letFail := context.WithCancel(sdk)
-	r.released, r.unblock = held.Done(), c.ending.begin
+	r.released, r.unblock, r.Bar = held.Done(), c.ending.begin, c.config.Fence.Bar
 	go func() {
 		defer close(r.returned)
-		defer c.config.Fence.Bar()()
+		defer r.Bar()()
 		r.call(func() error {
 			_, err := w.entry(sdk, s.Input, s.Serialization)
 			return err

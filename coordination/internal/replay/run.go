@@ -27,6 +27,9 @@ const (
 
 // Run is one replay of one workflow. Its methods may be called from any goroutine of the workflow.
 type Run struct {
+	// Bar is runfence.Fence.Bar. The goroutine that runs the workflow's function must call it.
+	Bar func() (lift func())
+
 	snapshot *journal.Snapshot
 	// fence is ended from the start, so Kesita's pools and transports refuse every call of the run.
 	fence *runfence.Run
