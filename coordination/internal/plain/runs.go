@@ -69,7 +69,7 @@ type Runs struct {
 	// leaving has the discarded runs that have not yet left this process, oldest first, by workflow
 	// ID.
 	leaving map[string][]*run
-	// abandoned has the workflows of which a stubborn run may still return.
+	// abandoned has the workflows that have had a stubborn run.
 	abandoned map[string]*succession
 	// parents has the run that started a child without a queue, by the child's ID.
 	parents map[string]*run
@@ -231,7 +231,9 @@ func (r *Runs) forget(gone *run) {
 	for child := range gone.children {
 		r.forgetParent(child)
 	}
-	r.forgetAbandoned(gone)
+	if gone.abandoned != nil {
+		gone.abandoned.cleanUp()
+	}
 }
 
 // Surrender records that another worker may claim the workflow. A run of it that has not used the

@@ -20,9 +20,9 @@ const (
 )
 
 // succession tells the latest run of a workflow from its stubborn ones. Before DBOS 1.6, the SDK cannot: when
-// one of those returns after all, it takes the latest off its list, and records the outcome.
+// one of those returns after all, it takes the latest off its list, and records the outcome. Nothing shows when
+// that can no longer happen, so a succession lasts as long as the process.
 type succession struct {
-	stubborn int
 	// goroutine is that of the latest run, or 0. listing is its entry, while its function runs.
 	goroutine uint64
 	listing   *undocumented.Listed
@@ -68,26 +68,8 @@ func (r *Runs) abandon(own *run) {
 	if own.fence.Superseded() || !own.departure.listing.Lasts() {
 		return // the function has returned, and only a goroutine that it started goes on
 	}
-	s := r.abandoned[own.workflowID]
-	if s == nil {
-		s = &succession{}
-	}
-	*s = succession{stubborn: s.stubborn + 1}
-	r.abandoned[own.workflowID], own.abandoned = s, own.departure
+	r.abandoned[own.workflowID], own.abandoned = &succession{}, own.departure
 	own.departure.listing.Remove()
-}
-
-// forgetAbandoned is called when a run can no longer return. The caller holds mu.
-func (r *Runs) forgetAbandoned(gone *run) {
-	if gone.abandoned == nil {
-		return
-	}
-	gone.abandoned.cleanUp()
-	if s := r.abandoned[gone.workflowID]; s.stubborn > 1 {
-		s.stubborn--
-	} else {
-		delete(r.abandoned, gone.workflowID)
-	}
 }
 
 // succeed is called on the goroutine of a run from a queue before its function, and the result after it.
