@@ -120,7 +120,7 @@ type Tracer struct {
 // TraceQueryStart implements pgx.QueryTracer.
 func (t Tracer) TraceQueryStart(ctx context.Context, conn *pgx.Conn, q pgx.TraceQueryStartData) context.Context {
 	if session := conn.PgConn(); session.CustomData()[protectedKey] == true && session.ParameterStatus("default_transaction_read_only") == "off" &&
-		session.Exec(ctx, queries.Get("read_only")).Close() != nil { // after RESET ALL
+		session.Exec(ctx, queries.Get("read_only")).Close() != nil { // after set_config
 		return runfence.Refuse(ctx)
 	}
 	if t.OnlySDK && undocumented.IsRead(q.SQL) || !t.OnlySDK && undocumented.CalledBySDK() {

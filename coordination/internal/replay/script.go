@@ -12,15 +12,17 @@ var (
 	statement = regexp.MustCompile(`(?is)(?:\bbegin\s+atomic\b.*?;\s*end\b|[^;])+`)
 
 	schemaChange = regexp.MustCompile(`(?i)^\s*(create|alter|drop|comment|grant|revoke)\b`)
+	// A table that is created from a query has rows, and the query may write. With IF NOT EXISTS it is part of a set-up.
+	fillsTable   = regexp.MustCompile(`(?i)^\s*create\s+(\w+\s+){0,2}table\s+[^\s(]+\s*(\([^()]*\)\s*)?as\b`)
 	block        = regexp.MustCompile(`(?i)^\s*do\b`)
 	blockChanges = regexp.MustCompile(`(?i)\b(create|alter|drop|comment\s+on|grant|revoke)\s`)
-	blockWrites  = regexp.MustCompile(`(?i)\b(insert\s+into|delete\s+from|merge\s+into|truncate|perform|call|update(\s+[^\s;,]+){1,4}\s+set\s+[^\s=]+\s*=)`)
+	blockWrites  = regexp.MustCompile(`(?i)\b(insert\s+into|delete\s+from|merge\s+into|truncate|perform|call|update(\s+[^\s;,]+){1,4}\s+set\s*(\(|\s[^\s=]+\s*=))`)
 
 	// A lock with SKIP LOCKED claims work, and must fail like the write that would follow it.
 	rowLock   = regexp.MustCompile(`(?i)\bfor\s+(?:(?:no\s+key\s+)?update|(?:key\s+)?share)\b(?:\s+of\s+\w+(?:\s*,\s*\w+)*)?(?:\s+nowait\b|(\s+skip\s+locked\b))?`)
 	setsMode  = regexp.MustCompile(`(?i)^\s*(begin|start|set)\b`)
 	readWrite = regexp.MustCompile(`(?i)\bread\s+(write)\b`)
-	readOnly  = regexp.MustCompile(`(?i)^\s*set\b.*transaction_read_only\s*(=|to)\s*(off|false|no|0|default|_)`)
+	readOnly  = regexp.MustCompile(`(?i)^\s*(set\b.*transaction_read_only\s*(=|to)\s*(off|false|no|0|default|_)|(reset|discard)\s+(all|\w*transaction_read_only)\b)`)
 )
 
 // withoutSchemaChanges edits a script in place, so that its ordinary start-up statements succeed in a read-only session. It blanks
@@ -30,7 +32,7 @@ func withoutSchemaChanges(script []byte, skipped func(what string)) {
 	for _, span := range statement.FindAllIndex(code, -1) {
 		text, words := script[span[0]:span[1]], code[span[0]:span[1]]
 		switch {
-		case schemaChange.Match(words), block.Match(words) && blockChanges.Match(text) && !blockWrites.Match(text):
+		case schemaChange.Match(words) && !fillsTable.Match(words), block.Match(words) && blockChanges.Match(text) && !blockWrites.Match(text):
 			fill(text, ' ')
 			skipped("a schema change")
 		case readOnly.Match(words):
