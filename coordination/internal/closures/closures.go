@@ -19,7 +19,8 @@ import (
 // Record has the sorted features of anonymous functions, by name.
 type Record map[string][]uint32
 
-var anonymous = regexp.MustCompile(`\.func\d+(\.\d+)*$`)
+// Inside an anonymous function the number has no prefix, and may follow the names of inlined functions: order.func1.helper.2.
+var anonymous = regexp.MustCompile(`\.func\d+((\..+)?\.\d+)?$`)
 
 // IsName reports whether the compiler could have given this name to an anonymous function.
 func IsName(name string) bool { return anonymous.MatchString(name) }
@@ -31,8 +32,13 @@ func enclosing(name string) string { return name[:strings.LastIndex(name, ".")+1
 func OfApplication(functions []string) Record {
 	const library = "github.com/kesita/platform/coordination"
 	prefixes := map[string]bool{"main.": true}
-	if build, known := debug.ReadBuildInfo(); known && build.Main.Path != "" {
-		prefixes[build.Main.Path+"."], prefixes[build.Main.Path+"/"] = true, true
+	if build, known := debug.ReadBuildInfo(); known {
+		// After "go build main.go", and in a workspace, the application's own modules are dependencies without a version.
+		for _, module := range append(build.Deps, &build.Main) {
+			if module == &build.Main || module.Version == "(devel)" {
+				prefixes[module.Path+"."], prefixes[module.Path+"/"] = true, true
+			}
+		}
 	}
 	for _, name := range functions {
 		name, _, _ = strings.Cut(name, "[")
