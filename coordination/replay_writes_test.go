@@ -37,12 +37,12 @@ func TestReplayCheck_ASessionThatWasResetWritesNothing(t *testing.T) {
 		require.NoError(t, err)
 		batch := &pgx.Batch{}
 		batch.Queue(insertOrder, reset)
-		assert.ErrorContains(t, conn.SendBatch(t.Context(), batch).Close(), onlyChecks, reset)
+		require.ErrorContains(t, conn.SendBatch(t.Context(), batch).Close(), onlyChecks, reset)
 		_, err = conn.CopyFrom(t.Context(), pgx.Identifier{"shop", "orders"}, []string{"id"}, pgx.CopyFromRows([][]any{{"copied after " + reset}}))
-		assert.ErrorContains(t, err, onlyChecks, reset)
+		require.ErrorContains(t, err, onlyChecks, reset)
 	}
 	_, err = conn.Exec(t.Context(), `begin; reset all; commit; insert into shop.orders (id) values ('script')`)
-	assert.ErrorContains(t, err, onlyChecks)
+	require.ErrorContains(t, err, onlyChecks)
 	require.Equal(t, "0", o.Text(t, `select count(*) from shop.orders`))
 }
 
@@ -55,7 +55,7 @@ func TestReplayCheck_AWriteThatComesWithASchemaChangeFails(t *testing.T) {
 		`do $$ begin create table if not exists t (); update shop.orders set (id, amount) = ('a', 1); end $$`,
 	} {
 		_, err := a.pool.Exec(t.Context(), script)
-		assert.ErrorContains(t, err, onlyChecks, script)
+		require.ErrorContains(t, err, onlyChecks, script)
 	}
 	for _, script := range []string{
 		`create table if not exists shop.archive as select * from shop.orders`,
