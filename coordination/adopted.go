@@ -134,9 +134,7 @@ func newAdoptedApp(config dbos.Config, options []Option, logger *slog.Logger) (*
 		MayEndEarly: func(ctx context.Context, id string, step int) (bool, error) {
 			return r.journal.MayEndEarly(ctx, id, step)
 		},
-		AwaitedAt: func(ctx context.Context, id string, step int, awaited string, limited bool) (bool, bool, error) {
-			return r.journal.AwaitedAt(ctx, id, step, awaited, limited)
-		},
+		Awaited:    func(ctx context.Context, id string) (bool, bool, error) { return r.journal.Awaited(ctx, id) },
 		Unfinished: func(ctx context.Context, ids []string) ([]string, error) { return r.journal.Unfinished(ctx, ids) },
 	})
 	a.waits = plain.NewWaits(r.config.Timing, r.log, r.noteWaits)

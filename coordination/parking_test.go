@@ -55,19 +55,22 @@ func TestParking_ARetryAcceptsAnEarlyEndAndNoOtherDifference(t *testing.T) {
 	d.o.Await(t, "code_changed", reasonOf, "renamed")
 }
 
-func TestParking_AWaitThatLeftNoCheckpointEndsInTheSameWayAgain(t *testing.T) {
+func TestParking_AWaitWithoutAResultEndsInTheSameWayAgain(t *testing.T) {
 	t.Parallel()
 	const quarantine = `select workflow_coordination.move_work('{child}', 'operator', 'quarantined', null, 0, 'discarded')`
 	const succeed = `update dbos.workflow_status set status = 'SUCCESS', output = encode('"text"', 'base64') where workflow_uuid = 'child'`
 	for name, c := range map[string]struct {
 		timeout             time.Duration
 		ends, later, result string
+		steps               string
 	}{
-		"Quarantined":               {0, quarantine, `select`, "quarantined"},
-		"QuarantinedAndRetried":     {0, quarantine, succeed, "quarantined"},
-		"QuarantinedBeforeATimeout": {time.Hour, quarantine, `select`, "quarantined"},
-		"QuarantinedAfterATimeout":  {time.Second, `select`, quarantine, "timed out"},
-		"AResultThatDoesNotDecode":  {0, succeed, `select`, "failed"},
+		"Quarantined":               {0, quarantine, `select`, "quarantined", "4"},
+		"QuarantinedAndRetried":     {0, quarantine, succeed, "quarantined", "4"},
+		"QuarantinedBeforeATimeout": {time.Hour, quarantine, `select`, "quarantined", "4"},
+		"QuarantinedAfterATimeout":  {time.Second, `select`, quarantine, "timed out", "3"},
+		"AResultThatDoesNotDecode":  {0, succeed, `select`, "failed", "3"},
+		"UnrecordedQuarantine":      {0, quarantine, forgetWait, "quarantined", "4"},
+		"UnrecordedAndRetried":      {0, quarantine, forgetWait + ";" + succeed, "quarantined", "4"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -94,7 +97,7 @@ func TestParking_AWaitThatLeftNoCheckpointEndsInTheSameWayAgain(t *testing.T) {
 			old.launch(t, fn).start(t, fn, "parent")
 			o.AwaitStatus(t, "ENQUEUED", "child")
 			o.Exec(t, c.ends)
-			o.Await(t, "3", `select count(*) from dbos.operation_outputs where workflow_uuid = 'parent'`)
+			o.Await(t, c.steps, `select count(*) from dbos.operation_outputs where workflow_uuid = 'parent'`)
 			require.NoError(t, dbos.Shutdown(old.sdk, time.Minute))
 			o.Exec(t, c.later)
 
@@ -107,4 +110,32 @@ func TestParking_AWaitThatLeftNoCheckpointEndsInTheSameWayAgain(t *testing.T) {
 			require.Empty(t, next.ran)
 		})
 	}
+}
+
+const settledAs = `select coalesce((select reason from workflow_coordination.set_aside where workflow_id = $1),
+	(select status from dbos.workflow_status where workflow_uuid = $1 and status in ('SUCCESS', 'ERROR')), '')`
+
+func TestParking_AQuarantinedChildDoesNotGetTheResultOfTheNextOne(t *testing.T) {
+	t.Parallel()
+	fansOut := func(a *plainApp, ctx dbos.Context) error {
+		lost, first := dbos.Enqueue[string](ctx, "unserved", "leaf", "", dbos.WithEnqueueWorkflowID("child"))
+		other, second := dbos.RunWorkflow(ctx, leaf, "other")
+		if err := errors.Join(first, second); err != nil {
+			return err
+		}
+		if result, _ := lost.GetResult(); result != "" {
+			a.count("got the result of " + result)
+		}
+		_, err := other.GetResult()
+		return err
+	}
+	d, old := deployParent(t, calls(fansOut, named("a"), recvGo), 2)
+	d.o.Exec(t, quarantineChild)
+	d.awaitParent(t, 6)
+	require.NoError(t, dbos.Shutdown(old.sdk, time.Minute))
+	next := d.launch(t, "v-1", before)
+	d.wake(t, next)
+	harness.Await(t, "it has ended or is parked", func() bool { return d.o.Text(t, settledAs, "parent") != "" })
+	require.Equal(t, "SUCCESS", d.o.Text(t, settledAs, "parent"), next.ran)
+	require.Empty(t, next.ran)
 }

@@ -2,7 +2,6 @@ package coordination_test
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"testing"
 	"time"
@@ -14,34 +13,6 @@ import (
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/test/harness"
 )
-
-const settledAs = `select coalesce((select reason from workflow_coordination.set_aside where workflow_id = $1),
-	(select status from dbos.workflow_status where workflow_uuid = $1 and status in ('SUCCESS', 'ERROR')), '')`
-
-func TestParking_AQuarantinedChildDoesNotGetTheResultOfTheNextOne(t *testing.T) {
-	t.Parallel()
-	fansOut := func(a *plainApp, ctx dbos.Context) error {
-		lost, first := dbos.Enqueue[string](ctx, "unserved", "leaf", "", dbos.WithEnqueueWorkflowID("child"))
-		other, second := dbos.RunWorkflow(ctx, leaf, "other")
-		if err := errors.Join(first, second); err != nil {
-			return err
-		}
-		if result, _ := lost.GetResult(); result != "" {
-			a.count("got the result of " + result)
-		}
-		_, err := other.GetResult()
-		return err
-	}
-	d, old := deployParent(t, calls(fansOut, named("a"), recvGo), 2)
-	d.o.Exec(t, quarantineChild)
-	d.awaitParent(t, 5)
-	require.NoError(t, dbos.Shutdown(old.sdk, time.Minute))
-	next := d.launch(t, "v-1", before)
-	d.wake(t, next)
-	harness.Await(t, "it has ended or is parked", func() bool { return d.o.Text(t, settledAs, "parent") != "" })
-	require.Equal(t, "SUCCESS", d.o.Text(t, settledAs, "parent"), next.ran)
-	require.Empty(t, next.ran)
-}
 
 func TestReplayCheck_TheSameExecutableMayEndBeforeItsHistoryDoes(t *testing.T) {
 	t.Parallel()

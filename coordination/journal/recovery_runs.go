@@ -75,12 +75,10 @@ func (j *Journal) MayEndEarly(ctx context.Context, workflowID string, step int) 
 	return may, nil
 }
 
-// AwaitedAt describes the workflow awaited, for which workflowID has waited at step without leaving a checkpoint.
-// quarantined says that its quarantine can have ended the wait, and ended that it is not running or queued now. limited
-// says that the wait has a timeout.
-func (j *Journal) AwaitedAt(ctx context.Context, workflowID string, step int, awaited string, limited bool) (quarantined, ended bool, err error) {
-	if err := j.control.QueryRow(ctx, runsQueries.Get("awaited_at"), workflowID, step, awaited, limited).Scan(&quarantined, &ended); err != nil {
-		return false, false, fmt.Errorf("read moves of %s: %w", awaited, err)
+// Awaited reports whether a workflow has ever been quarantined, and whether a wait for it would end at once.
+func (j *Journal) Awaited(ctx context.Context, workflowID string) (quarantined, ended bool, err error) {
+	if err := j.control.QueryRow(ctx, runsQueries.Get("awaited"), workflowID).Scan(&quarantined, &ended); err != nil {
+		return false, false, fmt.Errorf("read moves of %s: %w", workflowID, err)
 	}
 	return quarantined, ended, nil
 }

@@ -49,8 +49,11 @@ type sdkWatch struct {
 // Value implements context.Context.
 func (w sdkWatch) Value(key any) any {
 	r := w.run
-	if key == (undocumented.LookupKey{}) {
+	switch key {
+	case undocumented.LookupKey{}:
 		return undocumented.LookupObserver(r.observeLookup)
+	case undocumented.ReplayingKey{}:
+		return func(workflowID string) bool { return workflowID == r.WorkflowID && r.replaying() }
 	}
 	if step := r.sdkStep.Load(); step != nil && undocumented.CurrentAsker() == undocumented.FailedDecoding {
 		_ = r.abortOn(valueMismatch(fmt.Sprintf("the result of step %d", *step), nil))

@@ -38,7 +38,7 @@
       coordination/timing.LongestFreeze is new: *duration
       coordination/journal.Journal.HasSuccessor is new: &query Package coordination needs this statement, and only package journal knows the SDK's tables.
       coordination/journal.Journal.AnyDue is new: *query
-      coordination/journal.Journal.AwaitedAt is new: *query
+      coordination/journal.Journal.Awaited is new: *query
       coordination/journal.Journal.MayEndEarly is new: *query
       coordination/journal.Journal.NoteMoves is new: *query
       coordination/journal.Journal.NoteSDKProcess is new: *query

@@ -28,3 +28,9 @@ function_name = 'DBOS.sleep' and serialization not in ('', 'DBOS_JSON', 'portabl
 -- but only a sleep has its own end as the time of its completion.
 function_name = 'DBOS.sleep' and coalesce(serialization, '') in ('', 'DBOS_JSON', 'portable_json')
     and output not in (completed_at_epoch_ms::text, encode(convert_to(completed_at_epoch_ms::text, 'UTF8'), 'base64'))
+
+-- name: quarantine_as_failure
+-- Not a condition: it wraps the poll for a workflow's result. The SDK records no failure that lacks an output.
+with poll (status, output, error, attempts, serialization) as (%s)
+select * from poll where status <> 'MAX_RECOVERY_ATTEMPTS_EXCEEDED'
+union all select 'ERROR', '__DBOS_NIL', $%d, attempts, 'DBOS_JSON' from poll where status = 'MAX_RECOVERY_ATTEMPTS_EXCEEDED'

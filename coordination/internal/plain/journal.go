@@ -141,7 +141,8 @@ func (j Journal) ending(ctx context.Context, args []any) context.Context {
 // fault.
 func (j Journal) prepare(ctx context.Context, own *run, use undocumented.Use, q pgx.TraceQueryStartData) context.Context {
 	step := undocumented.StepOf(q.Args)
-	ctx = j.Runs.endSkippedWait(ctx, own, step, q.Args)
+	ctx = j.Runs.endSkippedWait(ctx, own, step, q)
+	j.Runs.recordQuarantine(ctx, q)
 	noteReplay := j.Runs.watchLookup(ctx, own, use, q)
 	switch use {
 	case undocumented.StepLookup:

@@ -44,7 +44,7 @@ type Config struct {
 	StepAfter func(ctx context.Context, workflowID string, step int) (next int, name string, err error)
 	// These are methods of journal.Journal too.
 	MayEndEarly func(ctx context.Context, workflowID string, step int) (bool, error)
-	AwaitedAt   func(ctx context.Context, workflowID string, step int, awaited string, limited bool) (quarantined, ended bool, err error)
+	Awaited     func(ctx context.Context, workflowID string) (quarantined, ended bool, err error)
 	WasPutBack  func(ctx context.Context, workflowID string, step int) (bool, error)
 	Unfinished  func(ctx context.Context, workflowIDs []string) ([]string, error)
 }

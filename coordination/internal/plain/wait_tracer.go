@@ -51,7 +51,9 @@ func (*WaitTracer) TraceAcquireEnd(context.Context, *pgxpool.Pool, pgxpool.Trace
 
 // TraceQueryStart implements pgx.QueryTracer.
 func (w *WaitTracer) TraceQueryStart(ctx context.Context, _ *pgx.Conn, q pgx.TraceQueryStartData) context.Context {
-	return w.progress.statementBegins(ctx, undocumented.UseOf(q.SQL, q.Args), q)
+	ctx = w.progress.statementBegins(ctx, undocumented.UseOf(q.SQL, q.Args), q)
+	w.progress.runs.recordQuarantine(ctx, q)
+	return ctx
 }
 
 // TraceQueryEnd implements pgx.QueryTracer.

@@ -44,14 +44,12 @@ func (c *Checker) replay(ctx context.Context, w *registered, s *journal.Snapshot
 	}
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	r.metQuarantine = func(wait skippedWait) bool {
-		return remember(c, wait, func() (quarantined, sure bool) {
-			quarantined, _, err := c.config.Journal.AwaitedAt(ctx, wait.workflowID, wait.step, wait.awaited, wait.timed)
-			if err != nil {
-				fail(err)
-			}
-			return quarantined, err == nil
-		})
+	r.metQuarantine = func(step int, awaited string) bool {
+		quarantined, _, err := c.config.Journal.Awaited(ctx, awaited)
+		if err != nil {
+			fail(err)
+		}
+		return quarantined && (!w.managed || s.Steps[step].Name == "") // otherwise package workflow assumes a timeout
 	}
 	sdk, release := dbos.WithCancel(sdk)
 	held, letFail := context.WithCancel(sdk)

@@ -41,8 +41,8 @@ type Run struct {
 	unblock func()
 	// timeouts counts the handles that may have timed out.
 	timeouts undocumented.Timeouts
-	// metQuarantine reports whether a quarantine can have ended a wait.
-	metQuarantine func(skippedWait) bool
+	// metQuarantine reports whether the wait at a step has ended with the quarantine of the awaited workflow.
+	metQuarantine func(step int, awaited string) bool
 
 	// mu guards the fields below, which no longer change once over is set.
 	mu   sync.Mutex
@@ -50,7 +50,7 @@ type Run struct {
 	// unread has the checkpoints that the code has not asked for, and last is the step that it asked for last.
 	unread map[int]bool
 	last   int
-	// skipped is the step of the latest skippedWait.
+	// skipped is the step for which skipsWait was last asked.
 	skipped int
 	// sites has the undocumented.CallSite of each checkpoint that the SDK has read.
 	sites map[int]uint64
@@ -280,24 +280,20 @@ func (r *Run) skipsWait(step int) (yes bool) {
 }
 
 // Await implements undocumented.Journal.
-func (r *Run) Await(awaited string, timed bool) (quarantined bool) {
+func (r *Run) Await(awaited string, timed bool) error {
 	r.mu.Lock()
-	wait := skippedWait{r.snapshot.WorkflowID, r.skipped, awaited, timed}
+	step := r.skipped
 	r.mu.Unlock()
-	if quarantined = r.metQuarantine(wait); !quarantined && !timed {
+	switch {
+	case timed:
+	case r.metQuarantine(step, awaited):
+		return undocumented.Quarantine(awaited)
+	default:
 		r.note(func() {
-			r.doubt(variables.DoubtGap, "the code waits for a child at step %d, where the history has no such wait, so it failed or is new", wait.step)
+			r.doubt(variables.DoubtGap, "the code waits for a child at step %d, where the history has no such wait, so it failed or is new", step)
 		})
 	}
-	return quarantined
-}
-
-// skippedWait describes such a call.
-type skippedWait struct {
-	workflowID string
-	step       int
-	awaited    string
-	timed      bool
+	return undocumented.HandleTimeout()
 }
 
 // Checkpoint implements undocumented.Journal.

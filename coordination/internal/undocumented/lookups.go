@@ -1,7 +1,9 @@
 package undocumented
 
 import (
+	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
@@ -15,6 +17,9 @@ type LookupKey struct{}
 // LookupObserver is told when a call of the SDK is about to look for its checkpoint. It runs on the call's
 // goroutine, which holds a connection.
 type LookupObserver func(workflowID string, step int, purpose Purpose)
+
+// ReplayingKey is the context key of a func(workflowID string) bool, which reports whether that run is within its history.
+type ReplayingKey struct{}
 
 // SeeTimer makes a lookup of a checkpoint also find the next checkpoint, if that meets isTimer. It
 // then seems to be a dbos.Recv. Call it as you would Refuse, for a statement of which LooksUpCall is true.
@@ -47,22 +52,29 @@ func LooksUpCall(sql string, use Use) bool {
 	return false
 }
 
-// LooksUpResult reports whether the caller of a StepLookup is the GetResult of a handle, and PollsForResult
-// whether the caller of the pool is the wait that follows. Each relies on the name of one function.
+// LooksUpResult reports whether the caller of a StepLookup is the GetResult of a handle. It relies on the name of one function.
 func LooksUpResult() bool { return calledFrom("dbos.checkGetResultExecution[") }
 
-// PollsForResult is described at LooksUpResult.
-func PollsForResult() bool { return calledFrom("sysdb.(*SysDB).AwaitWorkflowResult") }
+// PolledWorkflow returns the awaited workflow if a statement is a poll of the wait that follows, and "" otherwise. It relies
+// on the statement's columns and on the name of one type.
+func PolledWorkflow(sql string, args []any) string {
+	if strings.Contains(sql, "recovery_attempts, serialization\n") && calledFrom("dbos.(*workflowPollingHandle[") {
+		return argument[string](args, 0)
+	}
+	return ""
+}
 
-// AwaitedWorkflow returns the workflow's ID from the arguments of such a poll.
-func AwaitedWorkflow(args []any) string { return argument[string](args, 0) }
+// Quarantine returns an error like that of a handle whose workflow has used up its attempts. It lacks their number.
+func Quarantine(workflowID string) *dbos.Error {
+	return &dbos.Error{Code: dbos.ErrorCodeDeadLetterQueue, WorkflowID: workflowID, Message: "Workflow " + workflowID + " has been moved to the dead-letter queue"}
+}
 
-// SeeQuarantine makes such a poll find a workflow that has used up its attempts. Call it as you would Refuse.
-func SeeQuarantine(args []any) {
-	rewrite(args, func(sql string) (string, error) {
-		sql = strings.Replace(sql, "COALESCE(workflow_output.output, workflow_status.output)", "NULL::text", 1)
-		return strings.Replace(sql, "SELECT status,", "SELECT '"+string(dbos.WorkflowStatusMaxRecoveryAttemptsExceeded)+"',", 1), nil
-	})
+// RecordQuarantine makes such a poll take a quarantined workflow for one that has failed with that error, because the SDK
+// records only a failure. wrapper is a format for the poll and the number of the error's parameter. Call it as you would Refuse.
+func RecordQuarantine(args []any, wrapper string) {
+	if stored, err := dbos.NewGobSerializer().Encode(Quarantine(argument[string](args, 0))); err == nil {
+		args[0] = rewriter{append(slices.Clone(args), stored), func(sql string) (string, error) { return fmt.Sprintf(wrapper, sql, len(args)+1), nil }}
+	}
 }
 
 func calledFrom(function string) bool {

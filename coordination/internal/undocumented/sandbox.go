@@ -126,8 +126,8 @@ type Journal interface {
 	// Checkpoint returns the checkpoint of a step. If it returned nil, the step would run, except that the GetResult of
 	// a handle goes on to Await.
 	Checkpoint(step int) Row
-	// Await ends such a wait: with the quarantine of the awaited workflow, or else with a timeout. timed says that it has one.
-	Await(awaited string, timed bool) (quarantined bool)
+	// Await returns the error of such a wait. timed says that it has a timeout.
+	Await(awaited string, timed bool) error
 	// Patch returns the checkpoint by which dbos.Patch decides: the one at this step, or else any later
 	// one. It may return nil.
 	Patch(step int) Row
@@ -145,11 +145,9 @@ func (s *Sandbox) Enter(state context.Context, journal Journal) dbos.Context {
 		switch step := argument[int](args, 1); {
 		case reads("workflow_status") && strings.HasPrefix(sql, "SELECT status FROM ") && len(args) == 1:
 			return Row{"status": dbos.WorkflowStatusPending}.Answer(sql)
-		case len(args) == 1 && PollsForResult():
-			if _, timed := ctx.Deadline(); journal.Await(AwaitedWorkflow(args), timed) {
-				return Row{"status": dbos.WorkflowStatusMaxRecoveryAttemptsExceeded}.Answer(sql)
-			}
-			return failedRow{HandleTimeout()}
+		case PolledWorkflow(sql, args) != "":
+			_, timed := ctx.Deadline()
+			return failedRow{journal.Await(argument[string](args, 0), timed)}
 		case !reads("operation_outputs") || len(args) != 2 || !numbered:
 			journal.Other()
 			return nil

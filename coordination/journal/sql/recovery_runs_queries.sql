@@ -45,12 +45,8 @@ select ((select (array_agg(t.action order by t.takeover_id desc))[1:2] = '{retri
              order by t.takeover_id limit 1)
          = (select s.executable from workflow_coordination.sdk_workflows s where s.executor_id = $1)) is true
 
--- name: awaited_at
--- A wait with a timeout ($4) may have ended before the quarantine began, or have begun after a retry. So only
--- the state at the start of the waiter's next step counts for it.
-with next as (select o.started_at_epoch_ms as ms from dbos.operation_outputs o where o.workflow_uuid = $1 and o.function_id >= $2 order by o.function_id limit 1),
-     moves as (select t.takeover_id, t.action from workflow_coordination.takeover t
-                where t.workflow_id = $3 and (not $4 or t.happened_at <= to_timestamp((table next) / 1000.0)))
-select (case when $4 then (select m.action = 'quarantined' from moves m order by m.takeover_id desc limit 1)
-             else exists (select from moves m where m.action = 'quarantined') end) is true,
-       exists (select from dbos.workflow_status w where w.workflow_uuid = $3 and w.status not in ('PENDING', 'ENQUEUED', 'DELAYED'))
+-- name: awaited
+select (w.status = 'MAX_RECOVERY_ATTEMPTS_EXCEEDED') is true
+           or exists (select from workflow_coordination.takeover t where t.workflow_id = $1 and t.action = 'quarantined'),
+       (w.status not in ('PENDING', 'ENQUEUED', 'DELAYED')) is true
+  from (select) one left join dbos.workflow_status w on w.workflow_uuid = $1
