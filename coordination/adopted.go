@@ -30,6 +30,7 @@ import (
 	"github.com/kesita/platform/coordination/monitor"
 	"github.com/kesita/platform/internal/dburl"
 	"github.com/kesita/platform/internal/installation"
+	"github.com/kesita/platform/internal/variables"
 )
 
 // NewContext replaces dbos.NewContext. It returns the SDK's own context, backed by a [Runtime] that
@@ -132,6 +133,9 @@ func newAdoptedApp(config dbos.Config, options []Option, logger *slog.Logger) (*
 			return r.journal.StepAfter(ctx, id, step)
 		},
 		MayEndEarly: func(ctx context.Context, id string, step int) (bool, error) {
+			if r.settings.Replay.AcceptDoubts.Has(variables.EarlyEnd) {
+				return true, nil
+			}
 			return r.journal.MayEndEarly(ctx, id, step)
 		},
 		Awaited:    func(ctx context.Context, id string) (bool, bool, error) { return r.journal.Awaited(ctx, id) },

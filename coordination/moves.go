@@ -56,6 +56,10 @@ func (m *moves) runOnce(ctx context.Context) error {
 		}
 		m.survey, m.survey.Move = survey, r.journal.MoveToVersion
 		survey.Checker.Resumed = func(workflowID string) { m.resumed.Store(workflowID, true) }
+		survey.Checker.Suspended = func(workflowID string) {
+			r.log.Warn(context.Background(), event.Recovery, event.ReplayBlocked, slog.String("workflow_id", workflowID), slog.String("fault",
+				"its replay ignores its errors and stays blocked, so a lock that it holds stays held until this worker restarts; the command KESITA_REPLAY=move avoids that"))
+		}
 	}
 	findings, err := m.survey.Run(ctx, list)
 	left := map[string]string{}

@@ -81,6 +81,7 @@ func TestMove_AReplayEndsAsAtAShutdownAndWritesNothing(t *testing.T) {
 		{name: "fits", before: was, after: tracked(named("a"), recvGo), steps: 2}, {name: "ends-early", before: was, after: tracked(named("a")), steps: 2},
 	})
 	require.NoError(t, dbos.Shutdown(old.sdk, time.Minute))
+	d.o.Exec(t, anotherExecutable)
 	next := d.launch(t, "v-2", after, coordination.WithMoveWorkflows())
 	d.o.AwaitStatus(t, "PENDING", "fits")
 	harness.Await(t, "the other is reported", func() bool { return next.log.count(event.Recovery, event.WorkflowNotMoved) == 1 })
@@ -97,8 +98,36 @@ func TestMove_AReplayThatStoodStillIsRepeated(t *testing.T) {
 	require.NoError(t, dbos.Shutdown(old.sdk, time.Minute))
 	next := d.launch(t, "v-2", after, coordination.WithMoveWorkflows())
 	harness.Await(t, "it is reported", func() bool { return next.log.count(event.Recovery, event.WorkflowNotMoved) == 1 })
+	const misfits = `select count(*) from workflow_coordination.misfit where workflow_id = 'one'`
+	d.o.Await(t, "1", misfits)
 	close(free)
 	d.o.Await(t, "v-2", versionOf, "one")
+	require.Equal(t, "0", d.o.Text(t, misfits), "the worker no longer counts as one that it does not fit")
+}
+
+func TestMove_AReplayThatIgnoresItsErrorsIsBlockedWithAWarning(t *testing.T) {
+	t.Parallel()
+	ended := t.Context()
+	insists := func(a *plainApp, name string) {
+		var mu sync.Mutex
+		calls(func(a *plainApp, ctx dbos.Context) error {
+			mu.Lock()
+			defer mu.Unlock()
+			for recvGo(a, ctx) != nil && ended.Err() == nil { // it takes each error for a timeout
+				a.count("tries again")
+			}
+			return nil
+		})(a, name)
+	}
+	d, old := deploy(t, []change{{name: "one", before: calls(recvGo), after: insists, steps: 1}})
+	require.NoError(t, dbos.Shutdown(old.sdk, time.Minute))
+	next := d.launch(t, "v-2", after, coordination.WithMoveWorkflows())
+	d.o.Await(t, "v-2", versionOf, "one")
+	harness.Await(t, "the worker warns", func() bool { return next.log.count(event.Recovery, event.ReplayBlocked) > 0 })
+	d.o.AwaitStatus(t, "PENDING", "one")
+	require.Equal(t, 1001, next.runs("tries again"), "the call that ended the replay, and a thousand more")
+	require.Equal(t, 1, next.log.count(event.Recovery, event.ReplayBlocked))
+	require.Regexp(t, `replay_blocked.*"workflow_id":"one".*lock.*KESITA_REPLAY=move`, next.log.text())
 }
 
 func TestMove_ASerialQueueKeepsItsOrder(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"testing"
+	"time"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
 	"github.com/stretchr/testify/require"
@@ -125,4 +126,41 @@ func TestReplayCheck_NamesAQueueThatIsRegisteredAfterTheLaunch(t *testing.T) {
 	require.Regexp(t, `fits +waits-for-it .* the queue "unserved" .* before dbos.Launch`, checked.report)
 	require.Regexp(t, `doubtful +goes-on .*\[queue\] the queue "unserved"`, checked.report)
 	require.Zero(t, d.replay(t, "v-1", before, checks, "KESITA_REPLAY_DOUBTFUL=queue").status)
+}
+
+func TestReplayCheck_TheSameExecutableMayEndBeforeItsHistoryDoes(t *testing.T) {
+	t.Parallel()
+	deadline, pass := context.WithCancel(t.Context())
+	polls := calls(func(a *plainApp, ctx dbos.Context) (err error) {
+		for err == nil && deadline.Err() == nil {
+			if err = a.step(ctx, "poll", nothing); err == nil {
+				_, err = dbos.Sleep(ctx, time.Hour)
+			}
+		}
+		return err
+	})
+	d, old := deploy(t, []change{{name: "polls", before: polls, after: polls, steps: 2}})
+	pass()
+	word, line := d.replay(t, "v-1", before, checks).line("polls")
+	require.Equal(t, "fits", word, line)
+
+	require.NoError(t, dbos.Shutdown(old.sdk, time.Minute))
+	d.launch(t, "v-2", after, coordination.WithMoveWorkflows())
+	d.o.AwaitStatus(t, "SUCCESS", "polls")
+}
+
+func TestReplayCheck_TheEarlyEndOfOtherCodeIsAcceptedOnlyByName(t *testing.T) {
+	t.Parallel()
+	const accepts = "KESITA_REPLAY_DOUBTFUL=end"
+	d, old := deploy(t, pick("ends-early", "own-ends-early", "renamed"))
+	require.NoError(t, dbos.Shutdown(old.sdk, time.Minute))
+	d.o.Exec(t, anotherExecutable)
+	require.Equal(t, "misfit", d.replay(t, "v-2", after, checks, "KESITA_REPLAY_DOUBTFUL=accept").word("ends-early"))
+
+	moved := d.replay(t, "v-2", after, "KESITA_REPLAY=move", accepts)
+	require.Equal(t, "moved", moved.word("ends-early"), moved.report)
+	require.Equal(t, "misfit", moved.word("own-ends-early"))
+	require.Equal(t, "misfit", moved.word("renamed"))
+	d.launch(t, "v-2", after, func(c *coordination.Config) { c.Environ = []string{accepts} })
+	d.o.AwaitStatus(t, "SUCCESS", "ends-early")
 }

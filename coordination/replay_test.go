@@ -154,6 +154,7 @@ const digest = `select md5(concat(
 func TestTheReplayCheckJudgesEachChangeBesideARunningWorker(t *testing.T) {
 	t.Parallel()
 	d, _ := deploy(t, append(plainChanges(), managedChanges()...))
+	d.o.Exec(t, anotherExecutable)
 	was := d.o.Text(t, digest)
 	checked := d.replay(t, "v-2", after, "KESITA_REPLAY=check")
 	for _, c := range d.changes {

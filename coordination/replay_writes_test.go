@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/coordination"
+	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/fixture"
 )
@@ -80,4 +81,42 @@ func TestMove_AReplayOfKesitasAPIWritesNothing(t *testing.T) {
 	d.launch(t, "v-2", after, coordination.WithMoveWorkflows())
 	d.o.Await(t, "v-2", versionOf, "own-reports")
 	require.Equal(t, "0", d.o.Text(t, `select count(*) from shop.orders`))
+}
+
+func TestMove_AReadThatCallsAFunctionIsNoMisfit(t *testing.T) {
+	t.Parallel()
+	reads := calls(func(a *plainApp, _ dbos.Context) error {
+		return a.pool.QueryRow(context.Background(), `select md5('a setting')`).Scan(new(string))
+	}, named("a"), recvGo)
+	d, old := deploy(t, []change{{name: "one", before: reads, after: reads, steps: 2}})
+	require.Equal(t, "fits", d.replay(t, "v-2", after, checks).word("one"))
+	require.NoError(t, dbos.Shutdown(old.sdk, time.Minute))
+	next := d.launch(t, "v-2", after, coordination.WithMoveWorkflows())
+	harness.Await(t, "it is judged", func() bool {
+		return next.log.count(event.Recovery, event.WorkflowNotMoved)+next.log.count(event.Recovery, event.WorkflowMoved) > 0
+	})
+	require.Equal(t, "v-2", d.o.Text(t, versionOf, "one"))
+}
+
+func TestMove_TheErrorPathOfAReplayCallsNoFunction(t *testing.T) {
+	t.Parallel()
+	reports := func(wait call) call {
+		return func(a *plainApp, ctx dbos.Context) error {
+			defer func() {
+				if _, err := a.pool.Exec(context.Background(), `select set_config('shop.completed', 'yes', true)`); err != nil {
+					a.count("refused")
+				}
+			}()
+			return wait(a, ctx)
+		}
+	}
+	step := managedStep("a", "")
+	d, old := deploy(t, []change{
+		{name: "one", before: calls(recvGo), after: calls(reports(recvGo)), steps: 1},
+		{name: "own-one", before: managedCalls[string](step, receiveGo), after: managedCalls[string](step, reports(receiveGo)), input: "", steps: 1},
+	})
+	require.NoError(t, dbos.Shutdown(old.sdk, time.Minute))
+	next := d.launch(t, "v-2", after, coordination.WithMoveWorkflows())
+	harness.Await(t, "both have moved", func() bool { return next.log.count(event.Recovery, event.WorkflowMoved) == 2 })
+	require.Equal(t, 2, next.runs("refused"))
 }

@@ -125,6 +125,7 @@ func recoveryLines() []Line {
 		{Recovery, Unparked, slog.LevelInfo, "a parked workflow returned to its queue"},
 		{Recovery, WorkflowMoved, slog.LevelInfo, "a workflow of a version without workers fits, and has this worker's version now"},
 		{Recovery, WorkflowNotMoved, slog.LevelWarn, "such a workflow does not fit, or is doubtful; the line has the reason"},
+		{Recovery, ReplayBlocked, slog.LevelWarn, "the replay of such a workflow ignores its errors; it stays blocked, and keeps its locks"},
 		{Recovery, Settled, slog.LevelInfo, "a quarantined or cancelled workflow was settled"},
 		{Recovery, VersionStranded, slog.LevelError, "work waits for a version that no worker runs"},
 		{Recovery, OwnerUnregistered, slog.LevelError, "pending work has an unknown owner; no scan moves it"},

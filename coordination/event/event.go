@@ -102,6 +102,7 @@ const (
 	WriteSkipped      Reason = "write_skipped"
 	WorkflowMoved     Reason = "workflow_moved"
 	WorkflowNotMoved  Reason = "workflow_not_moved"
+	ReplayBlocked     Reason = "replay_blocked"
 	Unparked          Reason = "unparked"
 	SuspectReleased   Reason = "suspect_released"
 	VersionStranded   Reason = "version_stranded"

@@ -69,7 +69,7 @@ func (j *Journal) WasPutBack(ctx context.Context, workflowID string, step int) (
 // same executable recorded that checkpoint, because the code has then not changed, and if an operator has just
 // retried it while it was parked.
 func (j *Journal) MayEndEarly(ctx context.Context, workflowID string, step int) (may bool, err error) {
-	if err := j.control.QueryRow(ctx, runsQueries.Get("may_end_early"), j.executor, workflowID, step).Scan(&may); err != nil {
+	if err := j.control.QueryRow(ctx, runsQueries.Get("may_end_early"), j.executor, workflowID, step, executable()).Scan(&may); err != nil {
 		return false, fmt.Errorf("read moves of %s: %w", workflowID, err)
 	}
 	return may, nil

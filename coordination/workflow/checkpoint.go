@@ -54,7 +54,7 @@ func (r *run) checkNextStep() error {
 		return errWrongCaller
 	case r.aborted() != nil:
 		if r.checking != nil {
-			r.checking.Stop() // it slows down code that ignores the error
+			r.checking.Stop() // it blocks code that goes on ignoring the error
 		}
 		return r.aborted()
 	case r.full != nil:

@@ -6,7 +6,7 @@ import (
 )
 
 // Doubts is a set of the kinds of doubt that the replay check can have.
-type Doubts uint8
+type Doubts uint16
 
 // The kinds of doubt, in the order of doubtNames. docs/deploy-a-change.md explains them.
 const (
@@ -18,11 +18,13 @@ const (
 	DoubtQueue
 	DoubtStalled
 	DoubtUnchecked
+	// EarlyEnd is the misfit of a plain workflow whose code ends before its history does. It is accepted only by name.
+	EarlyEnd
 
 	AllDoubts = DoubtUnchecked | (DoubtUnchecked - 1)
 )
 
-const doubtNames = "anonymous, error, field, gap, outside, queue, stalled, unchecked"
+const doubtNames = "anonymous, error, field, gap, outside, queue, stalled, unchecked, end"
 
 // Has reports whether d contains all of other.
 func (d Doubts) Has(other Doubts) bool { return d&other == other }

@@ -81,7 +81,7 @@ func All() []Variable {
 		},
 		{
 			Name: ReplayDoubtful, Default: "refuse", Accepts: "refuse, accept, or kinds of doubt with commas between them", ReadBy: replay,
-			About: "the doubts with which a workflow still counts as fitting: none, all, or some of " + doubtNames,
+			About: "the doubts with which a workflow still counts as fitting: none, all but end, or some of " + doubtNames,
 		},
 		{
 			Name: ReplaySummary, Accepts: "a path", ReadBy: replay,

@@ -80,6 +80,7 @@ func TestReadWorker_ReadsKindsOfDoubt(t *testing.T) {
 	require.Empty(t, faults)
 	require.Equal(t, variables.DoubtAnonymous|variables.DoubtField|variables.DoubtUnchecked, w.Replay.AcceptDoubts)
 	require.Equal(t, "anonymous,field,unchecked", w.Replay.AcceptDoubts.String())
+	require.False(t, variables.AllDoubts.Has(variables.EarlyEnd))
 }
 
 func TestReadWorker_ReportsEachInvalidVariable(t *testing.T) {

@@ -125,14 +125,14 @@ variable "accept_doubtful" {
 }
 
 variable "accepted_doubts" {
-  description = "The kinds of doubt with which the replay check and `move_workflows` count a workflow as one that fits, such as `[\"field\"]`. `accept_doubtful` accepts all kinds."
+  description = "The kinds of doubt with which the replay check and `move_workflows` count a workflow as one that fits, such as `[\"field\"]`. `accept_doubtful` replaces this list with all kinds but `end`."
   type        = set(string)
   default     = []
   nullable    = false
 
   validation {
-    condition     = length(setsubtract(var.accepted_doubts, ["anonymous", "error", "field", "gap", "outside", "queue", "stalled", "unchecked"])) == 0
-    error_message = "The kinds of doubt are anonymous, error, field, gap, outside, queue, stalled and unchecked."
+    condition     = length(setsubtract(var.accepted_doubts, ["anonymous", "error", "field", "gap", "outside", "queue", "stalled", "unchecked", "end"])) == 0
+    error_message = "The kinds of doubt are anonymous, error, field, gap, outside, queue, stalled, unchecked and end."
   }
 }
 

@@ -43,6 +43,7 @@
       coordination/journal.Journal.NoteMoves is new: *query
       coordination/journal.Journal.NoteSDKProcess is new: *query
       coordination/timing.LongestSDKRetry is new: Package monitor needs it, and all durations are in package timing.
+      coordination/event.ReplayBlocked is new: *signal
       coordination/event.ServerChanged is new: *signal
       coordination/journal.Journal.CheckRuns is new: Package coordination checks its runs through it, and only package journal knows the tables of DBOS.
       coordination/lease.Config.Check is new: &rejoin Package coordination takes part in the renewal that follows an outage through it.

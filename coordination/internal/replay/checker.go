@@ -30,15 +30,16 @@ type Config struct {
 	// Fence refuses the writes that a replay makes without its context.
 	Fence   *runfence.Fence
 	Journal *journal.Journal
-	// Accepted saves the replays that can only lead to these doubts.
+	// Accepted saves the replays that can only lead to these doubts, and may allow an early end.
 	Accepted variables.Doubts
 }
 
 // Checker replays workflows against the code that is registered with one SDK context. It is safe for
 // concurrent use.
 type Checker struct {
-	// Resumed is called when a replay that stood still has returned after all. It may be nil.
-	Resumed func(workflowID string)
+	// Resumed is called when a replay that stood still has returned after all. Suspended is called once for a workflow
+	// whose replay is blocked because it ignores its errors. Both may be nil.
+	Resumed, Suspended func(workflowID string)
 
 	config    Config
 	ending    ending
@@ -98,8 +99,8 @@ func (c *Checker) Check(ctx context.Context, s *journal.Snapshot) (Result, error
 	if err != nil {
 		return Result{}, err
 	}
-	result := input.and(run.result())
-	for _, check := range []func(context.Context, *registered, *Run) (Result, error){c.checkAnonymous, c.checkFields, c.checkChildren} {
+	result := input
+	for _, check := range []func(context.Context, *registered, *Run) (Result, error){c.judge, c.checkAnonymous, c.checkFields, c.checkChildren} {
 		if result.Verdict == Misfit {
 			break
 		}

@@ -16,6 +16,21 @@ import (
 // A worker ends each replay at once. A process that only checks puts that off, because the real runs may be going on
 // meanwhile, and should not seem to have failed. It has to end its replays once one of them stands still.
 
+// mostFailures is how many calls of a released replay fail. Code that ignores them all is taken to try again for ever. Nothing
+// can make it return, so its next call blocks until the SDK is shut down.
+const mostFailures = 1000
+
+type suspensionOf struct{ workflowID string }
+
+// suspend blocks such a call.
+func (c *Checker) suspend(workflowID string) {
+	if _, told := c.answers.LoadOrStore(suspensionOf{workflowID}, true); !told && c.Suspended != nil {
+		c.Suspended(workflowID)
+	}
+	c.config.Fence.Suspend(c.config.SDK.Done())
+	time.Sleep(timing.Batch) //nolint:forbidigo // it must not spin after the shutdown either
+}
+
 // ending says when the replays that are over are released.
 type ending struct {
 	// due ends when they are. begin ends it.
@@ -53,10 +68,13 @@ func (c *Checker) replay(ctx context.Context, w *registered, s *journal.Snapshot
 	}
 	sdk, release := dbos.WithCancel(sdk)
 	held, letFail := context.WithCancel(sdk)
-	r.released, r.unblock, r.Bar = held.Done(), c.ending.begin, c.config.Fence.Bar
+	r.released, r.unblock, r.suspend = held.Done(), c.ending.begin, func() { c.suspend(s.WorkflowID) }
+	r.Bar = func() func() { return c.config.Fence.Bar(r.released) }
 	go func() {
 		defer close(r.returned)
-		defer r.Bar()()
+		if !w.managed { // package workflow runs the function on another goroutine
+			defer r.Bar()()
+		}
 		r.call(func() error {
 			_, err := w.entry(sdk, s.Input, s.Serialization)
 			return err

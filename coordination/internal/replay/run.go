@@ -6,12 +6,12 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kesita/platform/coordination/internal/runfence"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
-	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/internal/variables"
 )
 
@@ -27,7 +27,7 @@ const (
 
 // Run is one replay of one workflow. Its methods may be called from any goroutine of the workflow.
 type Run struct {
-	// Bar is runfence.Fence.Bar. The goroutine that runs the workflow's function must call it.
+	// Bar is runfence.Fence.Bar, which is strict once the replay is released. The goroutine that runs the workflow's function must call it.
 	Bar func() (lift func())
 
 	snapshot *journal.Snapshot
@@ -39,6 +39,9 @@ type Run struct {
 	returned, moved chan struct{}
 	// unblock releases the earlier replays, one of which may hold what this one waits for.
 	unblock func()
+	// failures counts the calls since the release. suspend blocks one that comes after too many.
+	failures atomic.Int64
+	suspend  func()
 	// timeouts counts the handles that may have timed out.
 	timeouts undocumented.Timeouts
 	// metQuarantine reports whether the wait at a step has ended with the quarantine of the awaited workflow.
@@ -236,7 +239,9 @@ func (r *Run) isTimer(step int) bool {
 // Stop blocks the calling goroutine until the replay is released. The call that it belongs to must then fail.
 func (r *Run) Stop() {
 	if r.isReleased() {
-		time.Sleep(timing.Batch) //nolint:forbidigo // code that ignores its errors must not spin
+		if r.failures.Add(1) > mostFailures {
+			r.suspend()
+		}
 		return
 	}
 	parallel := undocumented.InParallelStep()

@@ -2,6 +2,8 @@ package replay
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -90,14 +92,32 @@ func (r *Run) patience() time.Duration {
 	return timing.ReplayStall
 }
 
+// firstUnread returns the first checkpoint that the code has not asked for, or -1.
+func (r *Run) firstUnread() int {
+	if len(r.unread) == 0 {
+		return -1
+	}
+	return slices.Min(slices.Collect(maps.Keys(r.unread)))
+}
+
+// judge is Run.result, except that it lets a plain workflow end before its history does if a worker would.
+func (c *Checker) judge(ctx context.Context, w *registered, r *Run) (result Result, err error) {
+	if result = r.result(); w.managed || result.Verdict != Misfit || r.finding.Verdict == Misfit { // an early end is the only other misfit
+		return result, nil
+	}
+	may := c.config.Accepted.Has(variables.EarlyEnd)
+	if !may {
+		may, err = c.config.Journal.MayEndEarly(ctx, r.snapshot.WorkflowID, r.firstUnread())
+	}
+	if may {
+		return r.finding.and(Result{Reason: result.Reason + ", which is allowed"}), nil
+	}
+	return misfit("%s; if that is right, add end to %s", result.Reason, variables.ReplayDoubtful), err
+}
+
 // result returns the verdict on a replay that is over.
 func (r *Run) result() Result {
-	first := -1
-	for step := range r.unread {
-		if first < 0 || step < first {
-			first = step
-		}
-	}
+	first := r.firstUnread()
 	switch {
 	case r.finding.Verdict == Misfit, r.refused, first < 0:
 		return r.finding.and(Result{})

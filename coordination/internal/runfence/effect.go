@@ -1,6 +1,7 @@
 package runfence
 
 import (
+	"regexp"
 	"strings"
 	"unicode"
 )
@@ -23,6 +24,10 @@ const (
 		" when then else limit offset array row cast count sum min max avg coalesce nullif greatest least lower upper length now" +
 		" extract unnest array_agg string_agg json_agg jsonb_agg pg_sleep "
 )
+
+// evidentWrite matches the statements whose text shows that they write.
+var evidentWrite = regexp.MustCompile(`(?is)\b((insert|merge)\s+into|delete\s+from|update(\s+[^\s;,]+){1,4}\s+set)\b|` +
+	`(^|;)(\s|--[^\n]*\n|/\*.*?\*/)*(truncate|copy|call|do|notify|create|alter|drop|refresh)\b`)
 
 // effectOf judges a statement of the application by its text, because the server does not say whether a SELECT has
 // written. It errs towards writes: the call of any function that it does not know counts as one, even inside a string.

@@ -26,3 +26,17 @@ func TestEffectOf_TakesOnlyAnEvidentReadForOne(t *testing.T) {
 		}
 	}
 }
+
+func TestEvidentWrite_MatchesNoRead(t *testing.T) {
+	for want, statements := range map[bool][]string{
+		false: {"select md5('a')", "/* traced */ select 1", "select 1; select 2", "select 'update', 'insert' from t for update", "select a,\ncopy from t"},
+		true: {
+			"INSERT INTO t VALUES (1)", "update only t as u\nset(a, b) = (1, 2)", "with gone as (delete from t returning id) table gone",
+			"-- name: Empty\ntruncate t", "select 1; /* then */ call pay(1)", "copy",
+		},
+	} {
+		for _, sql := range statements {
+			assert.Equal(t, want, evidentWrite.MatchString(sql), sql)
+		}
+	}
+}

@@ -56,8 +56,8 @@ type Fence struct {
 	latest map[string]weak.Pointer[Run]
 	// strayWrite is when a step last may have written with a context that belongs to no run. mu guards it too.
 	strayWrite time.Time
-	// barred has the IDs of the goroutines that may not write. barredCount is their number, so that the ID need not be
-	// read while there are none.
+	// barred maps the ID of each goroutine that may not write to the argument of Bar. barredCount is the number of those
+	// that can run, so that the ID need not be read while there are none.
 	barred      sync.Map
 	barredCount atomic.Int64
 }
@@ -72,10 +72,11 @@ func New(terminate Terminate) *Fence {
 // Close gives up on the sessions that are still being terminated.
 func (f *Fence) Close() { f.close() }
 
-// Bar refuses the writes of the calling goroutine, whatever their context, until lift is called.
-func (f *Fence) Bar() (lift func()) {
+// Bar refuses the writes of the calling goroutine, whatever their context, until lift is called. Once strict is closed,
+// it also refuses the statements that only may write, such as the call of an unknown function.
+func (f *Fence) Bar(strict <-chan struct{}) (lift func()) {
 	id := goroutine.ID()
-	f.barred.Store(id, true)
+	f.barred.Store(id, strict)
 	f.barredCount.Add(1)
 	return func() {
 		f.barred.Delete(id)
@@ -83,13 +84,24 @@ func (f *Fence) Bar() (lift func()) {
 	}
 }
 
-// Barred reports whether the calling goroutine may not write. It returns false for nil.
-func (f *Fence) Barred() bool {
-	if f == nil || f.barredCount.Load() == 0 {
-		return false
+// Suspend blocks the calling goroutine until a channel is closed. Meanwhile its bar costs the others nothing.
+func (f *Fence) Suspend(until <-chan struct{}) {
+	if f.Barred() {
+		f.barredCount.Add(-1)
+		defer f.barredCount.Add(1)
 	}
-	_, barred := f.barred.Load(goroutine.ID())
-	return barred
+	<-until
+}
+
+// Barred reports whether the calling goroutine may not write. It returns false for nil.
+func (f *Fence) Barred() bool { return f.bar() != nil }
+
+func (f *Fence) bar() (strict <-chan struct{}) {
+	if f != nil && f.barredCount.Load() > 0 {
+		stored, _ := f.barred.Load(goroutine.ID())
+		strict, _ = stored.(<-chan struct{})
+	}
+	return strict
 }
 
 // Run is one execution of a workflow's function, with everything that it starts.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"runtime"
-	"slices"
 	"strings"
 	"time"
 
@@ -174,7 +173,7 @@ func (t Tracer) TraceRelease(_ *pgxpool.Pool, data pgxpool.TraceReleaseData) {
 func (t Tracer) TraceQueryStart(ctx context.Context, conn *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
 	ctx = Admit(ctx, conn, t.RunOf(ctx))
 	if t.Writes != nil {
-		ctx = t.begins(ctx, conn, effectOf(data.SQL))
+		ctx = t.begins(ctx, conn, effectOf(data.SQL), data.SQL)
 	}
 	return ctx
 }
@@ -187,11 +186,13 @@ func (t Tracer) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, data pgx.Trac
 
 // TraceBatchStart implements pgx.BatchTracer.
 func (t Tracer) TraceBatchStart(ctx context.Context, conn *pgx.Conn, data pgx.TraceBatchStartData) context.Context {
-	ctx, effect := Admit(ctx, conn, t.RunOf(ctx)), reads
-	if slices.ContainsFunc(data.Batch.QueuedQueries, func(q *pgx.QueuedQuery) bool { return effectOf(q.SQL) != reads }) {
-		effect = writes
+	ctx, effect, writing := Admit(ctx, conn, t.RunOf(ctx)), reads, []string(nil)
+	for _, q := range data.Batch.QueuedQueries {
+		if effectOf(q.SQL) != reads {
+			effect, writing = writes, append(writing, q.SQL)
+		}
 	}
-	return t.begins(ctx, conn, effect)
+	return t.begins(ctx, conn, effect, writing...)
 }
 
 // TraceBatchQuery implements pgx.BatchTracer.
@@ -205,7 +206,7 @@ func (t Tracer) TraceBatchEnd(ctx context.Context, conn *pgx.Conn, data pgx.Trac
 
 // TraceCopyFromStart implements pgx.CopyFromTracer.
 func (t Tracer) TraceCopyFromStart(ctx context.Context, conn *pgx.Conn, _ pgx.TraceCopyFromStartData) context.Context {
-	return t.begins(Admit(ctx, conn, t.RunOf(ctx)), conn, writes)
+	return t.begins(Admit(ctx, conn, t.RunOf(ctx)), conn, writes, "copy")
 }
 
 // TraceCopyFromEnd implements pgx.CopyFromTracer.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -38,10 +39,12 @@ func HearWarnings(config *pgconn.Config) {
 
 // begins notes what a use of one of the application's connections may do. It is noted at its start, because its end
 // may come only after the check of the runs, and again at its end, because that is when it commits.
-// It returns the context for that use, which is refused if it may write and its goroutine is barred.
-func (t Tracer) begins(ctx context.Context, conn *pgx.Conn, e effect) context.Context {
-	if e == writes && t.Writes.Barred() {
-		return Refuse(ctx)
+// It returns the context for that use, which is refused if Fence.Bar forbids it.
+func (t Tracer) begins(ctx context.Context, conn *pgx.Conn, e effect, statements ...string) context.Context {
+	if e == writes {
+		if strict := t.Writes.bar(); strict != nil && (isClosed(strict) || slices.ContainsFunc(statements, evidentWrite.MatchString)) {
+			return Refuse(ctx)
+		}
 	}
 	if t.Writes != nil {
 		conn.PgConn().CustomData()[effectKey] = e

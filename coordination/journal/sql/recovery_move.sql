@@ -43,6 +43,7 @@ begin
     end if;
     perform workflow_coordination.note_move(array[p_workflow], 'operator', 'moved', p_executor, 0);
     update dbos.workflow_status w set application_version = own.application_version where w.workflow_uuid = p_workflow;
+    delete from workflow_coordination.misfit m where m.workflow_id = p_workflow;
     return 'moved';
 end
 $$;

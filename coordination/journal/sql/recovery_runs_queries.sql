@@ -38,12 +38,14 @@ select exists (select from workflow_coordination.takeover t
                   and t.checkpoints >= (select count(*) from dbos.operation_outputs o where o.workflow_uuid = $1 and o.function_id < $2))
 
 -- name: may_end_early
--- The first move that counted the checkpoint $3 names the executor that recorded it.
+-- The first move that counted the checkpoint $3 names the executor that recorded it. If there is none, that
+-- executor still holds the workflow, unless the caller does.
 select ((select (array_agg(t.action order by t.takeover_id desc))[1:2] = '{retried,parked}' from workflow_coordination.takeover t where t.workflow_id = $2)
-        or (select s.executable from workflow_coordination.takeover t left join workflow_coordination.sdk_workflows s on s.executor_id = t.lost_executor
-             where t.workflow_id = $2 and t.checkpoints > (select count(*) from dbos.operation_outputs o where o.workflow_uuid = $2 and o.function_id < $3)
-             order by t.takeover_id limit 1)
-         = (select s.executable from workflow_coordination.sdk_workflows s where s.executor_id = $1)) is true
+        or (select s.executable = $4 from workflow_coordination.sdk_workflows s where s.executor_id::text = coalesce(
+               (select t.lost_executor::text from workflow_coordination.takeover t
+                 where t.workflow_id = $2 and t.checkpoints > (select count(*) from dbos.operation_outputs o where o.workflow_uuid = $2 and o.function_id < $3)
+                 order by t.takeover_id limit 1),
+               (select nullif(w.executor_id, $1::uuid::text) from dbos.workflow_status w where w.workflow_uuid = $2)))) is true
 
 -- name: awaited
 select (w.status = 'MAX_RECOVERY_ATTEMPTS_EXCEEDED') is true
