@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/coordination"
+	"github.com/kesita/platform/coordination/workflow"
 	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/fixture"
 )
@@ -131,4 +132,27 @@ func TestReplay_AQuarantineIsNotRecordedWithinAHistory(t *testing.T) {
 	d.wake(t, d.launch(t, "v-1", before))
 	harness.Await(t, "it has ended or is parked", func() bool { return d.o.Text(t, settledAs, id) != "" })
 	require.Equal(t, "SUCCESS", d.o.Text(t, settledAs, id))
+}
+
+func TestReplay_AWorkerWithoutPlainWorkflowsRecordsAQuarantine(t *testing.T) {
+	t.Parallel()
+	d := fixture.Copy(t)
+	o := harness.Watch(t, d)
+	launch(t, config(d), func(r *worker) {
+		workflow.Register(r, "shop.order", func(ctx workflow.Context, _ harness.Order) (string, error) {
+			child, err := dbos.Enqueue[string](ctx, "unserved", "leaf", "", dbos.WithEnqueueWorkflowID("child"))
+			if err == nil {
+				_, err = child.GetResult()
+			}
+			if failure, is := errors.AsType[*dbos.Error](err); is && failure.WorkflowID == "child" && errors.Is(err, dbos.ErrDeadLetterQueue) {
+				return "", nil
+			}
+			return "", errors.New("the wait has met no quarantine")
+		})
+	})
+	harness.Submit(t, d, orders, "shop.order", "parent")
+	o.AwaitStatus(t, "ENQUEUED", "child")
+	o.Exec(t, quarantineChild)
+	o.AwaitStatus(t, "SUCCESS", "parent")
+	require.Equal(t, "1", o.Text(t, `select count(*) from dbos.operation_outputs where workflow_uuid = 'parent' and function_name = 'DBOS.getResult'`))
 }

@@ -66,7 +66,10 @@ func PolledWorkflow(sql string, args []any) string {
 
 // Quarantine returns an error like that of a handle whose workflow has used up its attempts. It lacks their number.
 func Quarantine(workflowID string) *dbos.Error {
-	return &dbos.Error{Code: dbos.ErrorCodeDeadLetterQueue, WorkflowID: workflowID, Message: "Workflow " + workflowID + " has been moved to the dead-letter queue"}
+	return &dbos.Error{
+		Code:       dbos.ErrorCodeDeadLetterQueue, //nolint:forbidigo // an error code, not a queue
+		WorkflowID: workflowID, Message: "Workflow " + workflowID + " has been moved to the dead-letter queue",
+	}
 }
 
 // RecordQuarantine makes such a poll take a quarantined workflow for one that has failed with that error, because the SDK
