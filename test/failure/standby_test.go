@@ -18,14 +18,13 @@ import (
 // A fail-over leaves every session of the workers - lease, runtime, business and the SDK's own - on a standby
 // that only reads and has all their leases. It confirms none. When the endpoint leads back to the primary no session is
 // ended: in a short fail-over each heals by itself; in a long one each worker ends and its replacement, which cannot
-// register meanwhile, waits. When the standby takes over instead, each worker ends, whose lease is of another history,
-// and its replacement goes on with the work.
+// register meanwhile, waits. When the standby takes over instead, each worker checks its runs there, and goes on.
 func TestSessionsThatOnlyReadHealOrTheirWorkerIsReplaced(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]outage{
-		"TheyHeal":                  {10 * time.Second, failOver(leadBack), 0, 0},
-		"IsReplaced":                {100 * time.Second, failOver(leadBack), 1, 1},
-		"IsReplacedAfterAPromotion": {10 * time.Second, failOver(promote), 1, 1},
+		"TheyHeal":                {10 * time.Second, failOver(leadBack), 0, 0},
+		"IsReplaced":              {100 * time.Second, failOver(leadBack), 1, 1},
+		"TheyHealAfterAPromotion": {10 * time.Second, failOver(promote), 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := production()
