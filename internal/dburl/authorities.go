@@ -119,7 +119,7 @@ func (f *follower) refresh(config *pgx.ConnConfig) {
 		}
 		c.RootCAs = roots
 		if c.VerifyPeerCertificate != nil { // pgx's function for verify-ca holds on to the first authorities
-			c.VerifyPeerCertificate = verifyChain(roots)
+			c.VerifyPeerCertificate = verifyChain(roots) //nolint:gosec // it replaces the same check by pgx, which resumes no session
 		}
 	}
 }
