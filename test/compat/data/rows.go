@@ -26,16 +26,18 @@ type table struct {
 	rows  []string
 }
 
-// TakeSnapshot reads all tables of the databases, except the one that notes the schema's version. It leaves out the column that
-// identifies a lease's server, which a migration converts. The rolling upgrade shows that such a lease stays valid.
-// No worker may be running.
+// TakeSnapshot reads the tables of the databases. No worker may be running. It leaves out three things that are no user's data:
+//
+//   - the table that notes the schema's version;
+//   - the reservations of schemas before version 9, which counted for a few seconds;
+//   - the column that identifies a lease's server, which a migration converts. The rolling upgrade shows that the lease stays valid.
 func TakeSnapshot(t testing.TB, server *installation.Server, databases ...string) Snapshot {
 	t.Helper()
 	s := Snapshot{server: server}
 	for _, database := range databases {
 		names, err := server.Query(database, `select oid::regclass::text from pg_class
 			where relkind = 'r' and relnamespace::regnamespace::text not in ('pg_catalog', 'information_schema')
-			  and oid::regclass::text <> 'workflow_coordination.application'`)
+			  and oid::regclass::text not in ('workflow_coordination.application', 'workflow_coordination.reservation')`)
 		require.NoError(t, err)
 		require.NotEmpty(t, names)
 		for _, name := range names {
