@@ -1,16 +1,21 @@
 package runbooks_test
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/dbos-inc/dbos-transact-golang/dbos"
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/coordination"
 	"github.com/kesita/platform/test/harness"
+	"github.com/kesita/platform/test/harness/fixture"
 	"github.com/kesita/platform/test/harness/leak"
 	"github.com/kesita/platform/test/harness/postgres"
 )
@@ -31,6 +36,7 @@ func remedies() map[string]remedy {
 		"ALockedLease":      {[]string{"work_stuck"}, []string{`kesita executors revoke "$EXECUTOR"`, "kesita sessions end 4711"}, lockedLease},
 		"WorkWithoutAnID":   {[]string{"work_stuck"}, []string{"kesita quarantine discard --without-id --yes"}, withoutID},
 		"AnOwnerThatIsGone": {[]string{"work_stuck"}, []string{"kesita executors adopt local --yes"}, ownedByLocal},
+		"AnEarlyEnd":        {[]string{"workflow_parked"}, []string{`kesita quarantine retry "$WORKFLOW" --yes`}, endsEarly},
 		"WhatIsMissing": {
 			[]string{"executor_startup", "observation_stalled", "workflow_recovery_settlement"}, []string{"kesita migrate"}, missingParts,
 		},
@@ -124,6 +130,26 @@ func withoutID(t *testing.T, commands []string) {
 	s.o.Exec(t, `update dbos.workflow_input set workflow_uuid = ''; update dbos.workflow_status set workflow_uuid = '', queue_name = 'nobody'`)
 	s.start(t, 2)
 	s.cures(t, commands[0])
+}
+
+// endsEarly: the code of a plain workflow no longer has the step that its history records.
+func endsEarly(t *testing.T, commands []string) {
+	s := shop(t)
+	config := dbos.Config{AppName: fixture.Application, ApplicationVersion: fixture.Version, DatabaseURL: s.d.WorkerURL, Logger: slog.New(slog.DiscardHandler)}
+	sdk, err := coordination.NewContext(context.Background(), config)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, dbos.Shutdown(sdk, time.Minute)) })
+	dbos.RegisterWorkflow(sdk, func(dbos.Context, string) (string, error) { return "done", nil }, dbos.WithWorkflowName("plain.order"))
+	_, err = dbos.RegisterQueue(sdk, "plain")
+	require.NoError(t, err)
+	_, err = dbos.Enqueue[string](sdk, "plain", "plain.order", "", dbos.WithEnqueueWorkflowID(order))
+	require.NoError(t, err)
+	s.o.Exec(t, `insert into dbos.operation_outputs (workflow_uuid, function_id, function_name) values ($1, 0, 'charge')`, order)
+	require.NoError(t, dbos.Launch(sdk))
+	s.o.Await(t, "1", `select count(*) from workflow_coordination.set_aside where workflow_id = $1`, order)
+
+	s.must(t, commands[0])
+	s.o.AwaitStatus(t, "SUCCESS", order)
 }
 
 // ownedByLocal: a plain DBOS process, whose executor is called local, left a workflow behind.
