@@ -263,3 +263,13 @@ run "single_kinds_of_doubt_are_accepted" {
     error_message = "the worker gets the list"
   }
 }
+
+run "an_unknown_kind_of_doubt_is_refused" {
+  command = plan
+
+  variables {
+    accepted_doubts = ["fields"]
+  }
+
+  expect_failures = [var.accepted_doubts]
+}
