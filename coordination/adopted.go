@@ -30,6 +30,7 @@ import (
 	"github.com/kesita/platform/coordination/monitor"
 	"github.com/kesita/platform/internal/dburl"
 	"github.com/kesita/platform/internal/installation"
+	"github.com/kesita/platform/internal/variables"
 )
 
 // NewContext replaces dbos.NewContext. It returns the SDK's own context, backed by a [Runtime] that
@@ -131,6 +132,13 @@ func newAdoptedApp(config dbos.Config, options []Option, logger *slog.Logger) (*
 		StepAfter: func(ctx context.Context, id string, step int) (int, string, error) {
 			return r.journal.StepAfter(ctx, id, step)
 		},
+		MayEndEarly: func(ctx context.Context, id string, step int) (bool, error) {
+			if r.settings.Replay.AcceptDoubts.Has(variables.EarlyEnd) {
+				return true, nil
+			}
+			return r.journal.MayEndEarly(ctx, id, step)
+		},
+		Awaited:    func(ctx context.Context, id string) (bool, bool, error) { return r.journal.Awaited(ctx, id) },
 		Unfinished: func(ctx context.Context, ids []string) ([]string, error) { return r.journal.Unfinished(ctx, ids) },
 	})
 	a.waits = plain.NewWaits(r.config.Timing, r.log, r.noteWaits)
@@ -401,6 +409,9 @@ func (a *adoptedApp) declareWorkflows(ctx context.Context) error {
 		}
 	}
 	if err := r.journal.NoteSDKWorkflows(ctx, slices.Sorted(maps.Keys(registered))); err != nil {
+		return err
+	}
+	if err := r.journal.NoteSDKProcess(ctx, a.queues()); err != nil {
 		return err
 	}
 	return r.journal.NoteRecoveryLimits(ctx, limits)

@@ -70,7 +70,7 @@ func Register[P, R any](rt Registrar, name string, fn func(ctx Context, in P) (R
 			return nil, fmt.Errorf("read workflow id: %w", err)
 		}
 		if checking := replay.From(ctx); checking != nil {
-			return nil, h.check(ctx, checking, &run{Run: Run{WorkflowID: id}, name: name}, body, in)
+			return *new(R), h.check(ctx, checking, &run{Run: Run{WorkflowID: id}, name: name}, body, in)
 		}
 		r, leave := h.enter(id)
 		defer leave()
@@ -132,8 +132,11 @@ func bodyOf[P, R any](fn func(Context, P) (R, error)) body {
 			if err := r.begin(); err != nil {
 				return nil, err
 			}
-			if r.checking != nil && !r.replaying() {
-				return nil, nil // there is no history to compare with
+			if r.checking != nil {
+				if !r.replaying() {
+					return nil, nil // there is no history to compare with
+				}
+				defer r.checking.Bar()()
 			}
 			out, err := fn(r.sdk, in)
 			r.checkEnd(err)

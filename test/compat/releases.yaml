@@ -19,6 +19,15 @@
       coordination/recovery.Watch.MayVanish is new: *watch
       coordination/recovery.Watch.Polled is new: *watch
       coordination/recovery.Watch.Silence is new: *watch
+      coordination/journal.Journal.NoteClosures is new: &replay The replay check needs it, and only package journal reads and writes the tables.
+      coordination/journal.Journal.Closures is new: *replay
+      coordination/journal.Journal.RecordedWorkers is new: *replay
+      coordination/journal.RecordedWorker is new: *replay
+      coordination/journal.RecordedWorker.Digest is new: *replay
+      coordination/journal.RecordedWorker.From is new: *replay
+      coordination/journal.RecordedWorker.Until is new: *replay
+      coordination/journal.Snapshot.Results is new: *replay
+      coordination/journal.StoredStep.Queue is new: *replay
       coordination/event.CannotEndSessions is new: &signal The catalog of log lines has a constant for each reason, and programs match lines by it.
       coordination/event.NeedsSignalRight is new: *signal
       coordination/event.MultixactMembers is new: *signal
@@ -27,7 +36,14 @@
       coordination/timing.QuickSearch is new: Package dispatch needs it, and all durations are in package timing.
       coordination/timing.GuardRemoval is new: &duration Package migrate needs it, and all durations are in package timing.
       coordination/timing.LongestFreeze is new: *duration
+      coordination/journal.Journal.HasSuccessor is new: &query Package coordination needs this statement, and only package journal knows the SDK's tables.
+      coordination/journal.Journal.AnyDue is new: *query
+      coordination/journal.Journal.Awaited is new: *query
+      coordination/journal.Journal.MayEndEarly is new: *query
+      coordination/journal.Journal.NoteMoves is new: *query
+      coordination/journal.Journal.NoteSDKProcess is new: *query
       coordination/timing.LongestSDKRetry is new: Package monitor needs it, and all durations are in package timing.
+      coordination/event.ReplayBlocked is new: *signal
       coordination/event.ServerChanged is new: *signal
       coordination/journal.Journal.CheckRuns is new: Package coordination checks its runs through it, and only package journal knows the tables of DBOS.
       coordination/lease.Config.Check is new: &rejoin Package coordination takes part in the renewal that follows an outage through it.

@@ -2,15 +2,38 @@ package plain
 
 import (
 	"context"
-	"time"
+	"sync/atomic"
 
+	"github.com/jackc/pgx/v5"
+
+	"github.com/kesita/platform/coordination/internal/runfence"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 )
 
-// The GetResult of a handle leaves no checkpoint when it times out, and the workflow's next call takes its
-// number. So a history that goes on without one can mean a timeout, or that the call is new. Only the first
-// poll of the wait shows whether the call has a timeout. The lookup is therefore made to find nothing, and the
-// poll then either times out at once, or stops the run as a misfit.
+// The GetResult of a handle leaves no checkpoint when it times out, and when its result does not decode. Without
+// recordQuarantine, as on plain DBOS, it also leaves none when the awaited workflow is quarantined. The workflow's next call
+// then takes its number. So a history that goes on without a checkpoint can mean one of these, or that the call is new. The lookup
+// is made to find nothing, and the first poll of the wait, which shows the awaited workflow and the timeout, repeats what has
+// happened. The run is a misfit if the wait would block, or if the SDK tries to record it.
+
+// recordQuarantine is called before each statement. It makes a wait in a run of either API record a quarantine.
+func (r *Runs) recordQuarantine(ctx context.Context, q pgx.TraceQueryStartData) {
+	if undocumented.PolledWorkflow(q.SQL, q.Args) == "" {
+		return
+	}
+	run, inRun := r.runOf(ctx)
+	if replaying, managed := ctx.Value(undocumented.ReplayingKey{}).(func(string) bool); inRun && (!managed || !replaying(run.WorkflowID)) {
+		undocumented.RecordQuarantine(q.Args, conditions.Get("quarantine_as_failure"))
+	}
+}
+
+// skippedWait is such a call.
+type skippedWait struct {
+	step int
+	// difference is the reason in case the call is new.
+	difference string
+	polled     atomic.Bool
+}
 
 // checkSkippedWait is called before a run that may be replaying looks up the checkpoint of a GetResult.
 func (r *Runs) checkSkippedWait(ctx context.Context, own *run, step int, args []any) (skipped bool) {
@@ -21,44 +44,56 @@ func (r *Runs) checkSkippedWait(ctx context.Context, own *run, step int, args []
 		r.discard(ctx, own, err)
 	}
 	if next < 0 || next == step && name == undocumented.GetResultStep {
+		own.skippedWait.Store(nil)
 		return false
 	}
 	if next > step && name == undocumented.SleepStep {
 		name = undocumented.RecvStep // its timer
 	}
 	undocumented.Restrict(args, conditions.Get("no_row"))
-	if own.skippedWait.Swap(new(undocumented.Mismatch{Step: step, Recorded: name, Called: undocumented.GetResultStep}.String())) == nil {
-		r.skippedWaits.Add(1)
-	}
+	own.skippedWait.Store(&skippedWait{step: step, difference: undocumented.Mismatch{Step: step, Recorded: name, Called: undocumented.GetResultStep}.String()})
 	return true
 }
 
-// endSkippedWait is called before each use of the SDK's pool. It returns a context that has timed out if this
-// is the first poll of such a wait, and the wait has a timeout.
-func (r *Runs) endSkippedWait(ctx context.Context) context.Context {
-	if r.skippedWaits.Load() == 0 {
+// endSkippedWait is called before each statement of a run, and returns its context. own may be nil. recorded is the
+// step that the statement would record.
+func (r *Runs) endSkippedWait(ctx context.Context, own *run, recorded undocumented.Step, q pgx.TraceQueryStartData) context.Context {
+	if own == nil {
 		return ctx
 	}
-	own := r.of(ctx)
-	if own == nil || own.skippedWait.Load() == nil || !undocumented.PollsForResult() {
-		return ctx
+	switch skipped := own.skippedWait.Load(); {
+	case skipped == nil:
+	case recorded.Name == undocumented.GetResultStep && recorded.Number == skipped.step:
+		r.misfit(own, skipped.difference)
+	case !skipped.polled.Load() && undocumented.PolledWorkflow(q.SQL, q.Args) != "":
+		skipped.polled.Store(true)
+		return r.repeatWait(ctx, own, skipped, q)
 	}
-	difference := own.skippedWait.Swap(nil)
-	if difference == nil {
-		return ctx
-	}
-	r.skippedWaits.Add(-1)
-	if deadline, limited := ctx.Deadline(); !limited || deadline.Equal(own.deadline) || own.timeouts.Add(1) > undocumented.MostTimeouts {
-		r.misfit(own, *difference)
-		return ctx
-	}
-	ended, cancel := context.WithDeadline(ctx, time.Time{})
-	cancel()
-	return timedOut{ended}
+	return ctx
 }
 
-// timedOut makes pgx fail with the SDK's error for the timeout of a handle.
-type timedOut struct{ context.Context }
-
-// Err implements context.Context.
-func (timedOut) Err() error { return undocumented.HandleTimeout() }
+func (r *Runs) repeatWait(ctx context.Context, own *run, skipped *skippedWait, q pgx.TraceQueryStartData) context.Context {
+	fail := func(err error) context.Context {
+		undocumented.Refuse(q.Args, err)
+		return runfence.Refuse(ctx) // so that the error is not taken for a fault of the database
+	}
+	if deadline, timed := ctx.Deadline(); timed && !deadline.Equal(own.deadline) {
+		if own.timeouts.Allow(skipped.step) {
+			return fail(undocumented.HandleTimeout())
+		}
+		r.misfit(own, skipped.difference)
+		return ctx
+	}
+	limited, cancel := context.WithTimeout(context.Background(), r.config.Timing.Statement)
+	defer cancel()
+	awaited := undocumented.PolledWorkflow(q.SQL, q.Args)
+	switch quarantined, ended, err := r.config.Awaited(limited, awaited); {
+	case err != nil:
+		r.discard(ctx, own, err)
+	case quarantined:
+		return fail(undocumented.Quarantine(awaited))
+	case !ended:
+		r.misfit(own, skipped.difference)
+	}
+	return ctx
+}

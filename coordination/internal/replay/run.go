@@ -3,15 +3,16 @@ package replay
 import (
 	"context"
 	"fmt"
-	"runtime"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/kesita/platform/coordination/internal/runfence"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/internal/variables"
 )
 
 // The names of invented checkpoints. PostgreSQL cannot store them, so no real step has them.
@@ -20,16 +21,31 @@ const (
 	// lastSleep replaces a sleep that ends the history. The code after it has not run yet, and must not
 	// run early.
 	lastSleep = "\x00sleep"
+	// renamed makes the SDK tell the name that the code asks for.
+	renamed = "\x00renamed"
 )
 
 // Run is one replay of one workflow. Its methods may be called from any goroutine of the workflow.
 type Run struct {
+	// Bar is runfence.Fence.Bar, which is strict once the replay is released. The goroutine that runs the workflow's function must call it.
+	Bar func() (lift func())
+
 	snapshot *journal.Snapshot
 	// fence is ended from the start, so Kesita's pools and transports refuse every call of the run.
 	fence *runfence.Run
-	// released is closed when the stopped goroutines may end. moved is signalled at each change.
-	released <-chan struct{}
-	moved    chan struct{}
+	// released is closed when the stopped calls may return, and returned when the workflow's function has. moved is
+	// signalled at each change.
+	released        <-chan struct{}
+	returned, moved chan struct{}
+	// unblock releases the earlier replays, one of which may hold what this one waits for.
+	unblock func()
+	// failures counts the calls since the release. suspend blocks one that comes after too many.
+	failures atomic.Int64
+	suspend  func()
+	// timeouts counts the handles that may have timed out.
+	timeouts undocumented.Timeouts
+	// metQuarantine reports whether the wait at a step has ended with the quarantine of the awaited workflow.
+	metQuarantine func(step int, awaited string) bool
 
 	// mu guards the fields below, which no longer change once over is set.
 	mu   sync.Mutex
@@ -37,6 +53,8 @@ type Run struct {
 	// unread has the checkpoints that the code has not asked for, and last is the step that it asked for last.
 	unread map[int]bool
 	last   int
+	// skipped is the step for which skipsWait was last asked.
+	skipped int
 	// sites has the undocumented.CallSite of each checkpoint that the SDK has read.
 	sites map[int]uint64
 	// parallel is set once the code has called dbos.Go. halted is set when its function has returned or
@@ -45,18 +63,17 @@ type Run struct {
 	end              string
 	// beyond is the lowest step that the code has reached and that has no checkpoint, or -1.
 	beyond int
-	// finding is the first misfit, or else the first doubt.
+	// finding is the first misfit, or else the doubts. called is the code's name for a step that was renamed.
 	finding Result
+	called  string
 	// refused is set when a call of the code has failed only because this is a replay. What the code does
 	// afterwards says nothing.
 	refused bool
-	// timeouts counts the handles that may have timed out.
-	timeouts int
 }
 
-func newRun(s *journal.Snapshot, released <-chan struct{}) *Run {
+func newRun(s *journal.Snapshot) *Run {
 	r := &Run{
-		snapshot: s, fence: runfence.New(nil).Begin(s.WorkflowID, nil), released: released, moved: make(chan struct{}, 1),
+		snapshot: s, fence: runfence.New(nil).Begin(s.WorkflowID, nil), returned: make(chan struct{}), moved: make(chan struct{}, 1),
 		unread: map[int]bool{}, sites: map[int]uint64{}, last: -1, beyond: -1,
 	}
 	r.fence.End()
@@ -90,8 +107,8 @@ func (c runContext) Value(key any) any {
 		return r
 	case runfence.Key{}:
 		r.note(func() {
-			r.doubt("%s, the code uses a database or the network outside a step", r.position())
-			r.refused = true
+			r.doubt(variables.DoubtOutside, "%s, the code uses a database or the network outside a step", r.position())
+			r.refused, r.over = true, true
 		})
 		return r.fence
 	}
@@ -121,14 +138,14 @@ func (r *Run) note(change func()) {
 
 // misfit and doubt record a finding. The caller holds mu.
 func (r *Run) misfit(format string, args ...any) {
-	if r.finding.Verdict != Misfit && !r.refused {
-		r.finding = Result{Misfit, fmt.Sprintf(format, args...)}
+	if r.finding.Verdict != Misfit {
+		r.finding = misfit(format, args...)
 	}
 }
 
-func (r *Run) doubt(format string, args ...any) {
-	if r.finding.Verdict == "" {
-		r.finding = Result{Doubtful, fmt.Sprintf(format, args...)}
+func (r *Run) doubt(kind variables.Doubts, format string, args ...any) {
+	if !r.finding.Doubts.Has(kind) {
+		r.finding = r.finding.and(doubt(kind, format, args...))
 	}
 }
 
@@ -184,7 +201,7 @@ func (r *Run) Read(step int) {
 // Misfit records that the history does not fit, and why.
 func (r *Run) Misfit(why string) { r.note(func() { r.misfit("%s", why) }) }
 
-// Reach records that the code makes a call which has no checkpoint, and stops the goroutine.
+// Reach records that the code makes a call which has no checkpoint, and then calls Stop.
 func (r *Run) Reach(step int, name string) {
 	r.reach(step, name)
 	r.Stop()
@@ -219,25 +236,36 @@ func (r *Run) isTimer(step int) bool {
 	return s.CompletedAt-s.StartedAt < shortSleep && !undocumented.InParallelStep()
 }
 
-// Stop blocks the calling goroutine until the replay is released, and then ends it. It returns only on the
-// goroutine of a parallel step, whose call must then fail.
+// Stop blocks the calling goroutine until the replay is released. The call that it belongs to must then fail.
 func (r *Run) Stop() {
+	if r.isReleased() {
+		if r.failures.Add(1) > mostFailures {
+			r.suspend()
+		}
+		return
+	}
 	parallel := undocumented.InParallelStep()
 	r.note(func() { r.halted = r.halted || !parallel })
 	<-r.released
-	if !parallel {
-		runtime.Goexit()
+}
+
+func (r *Run) isReleased() bool {
+	select {
+	case <-r.released:
+		return true
+	default:
+		return false
 	}
 }
 
 // met handles the SDK's finding that a checkpoint has another name than the call.
 func (r *Run) met(m undocumented.Mismatch) {
 	switch {
-	case m.MayBeTimeout() && r.timesOut(m.Step):
-		m.TimeOut()
-		return
 	case m.Recorded == unrecorded:
 		r.reach(m.Step, m.Called)
+	case m.Recorded == renamed:
+		r.note(func() { r.called = m.Called })
+		r.Misfit("it is a probe")
 	case m.Recorded == lastSleep && m.Called == undocumented.SleepStep:
 		r.note(func() { r.end = "sleeps" })
 	default:
@@ -247,23 +275,37 @@ func (r *Run) met(m undocumented.Mismatch) {
 	m.Conceal("the replay has ended")
 }
 
-// timesOut reports whether to give a timeout to the GetResult of a handle that has no checkpoint of its own.
-// It may have had one if the history goes on.
-func (r *Run) timesOut(step int) (yes bool) {
-	r.note(func() {
-		if r.nameAt(step) != "" {
-			r.unread[step] = true
-		}
-		r.timeouts++
-		if yes = (r.unread[step] || r.isTimer(step+1)) && r.timeouts <= undocumented.MostTimeouts; yes {
-			r.doubt("the code waits for a child at step %d, where the history has no such wait; either it timed out, or it is new", step)
-		}
-	})
+// skipsWait reports whether the call is the GetResult of a handle that has no checkpoint, although the history goes on.
+// Await then ends it as a worker does; see skipped_wait.go in package plain.
+func (r *Run) skipsWait(step int) (yes bool) {
+	if r.nameAt(step) != undocumented.GetResultStep && undocumented.LooksUpResult() {
+		r.note(func() { r.skipped, yes = step, (r.unread[step] || r.isTimer(step+1)) && r.timeouts.Allow(step) })
+	}
 	return yes
+}
+
+// Await implements undocumented.Journal.
+func (r *Run) Await(awaited string, timed bool) error {
+	r.mu.Lock()
+	step := r.skipped
+	r.mu.Unlock()
+	switch {
+	case timed:
+	case r.metQuarantine(step, awaited):
+		return undocumented.Quarantine(awaited)
+	default:
+		r.note(func() {
+			r.doubt(variables.DoubtGap, "the code waits for a child at step %d, where the history has no such wait, so it failed or is new", step)
+		})
+	}
+	return undocumented.HandleTimeout()
 }
 
 // Checkpoint implements undocumented.Journal.
 func (r *Run) Checkpoint(step int) undocumented.Row {
+	if r.skipsWait(step) {
+		return nil
+	}
 	stored, site := r.snapshot.Steps[step], undocumented.CallSite()
 	if stored.Name = r.nameAt(step); stored.Name == "" {
 		return journal.StoredStep{Name: unrecorded}.Columns(step)
@@ -314,8 +356,31 @@ func (r *Run) Patch(step int) undocumented.Row {
 func (r *Run) Other() {
 	r.note(func() {
 		if r.end = "makes a call that has no checkpoint"; len(r.unread) > 0 {
-			r.doubt("%s, the code makes a call that has no checkpoint, such as reading a stream, and cannot be followed further", r.position())
+			r.doubt(variables.DoubtStalled, "%s, the code makes a call that has no checkpoint, such as reading a stream, and cannot be followed further", r.position())
 		}
 	})
+	r.Stop()
+}
+
+// NoQueue implements undocumented.Journal. An application that registers a queue after the launch has no
+// handle of it in the check, so the SDK refuses to start the child, and the replay cannot go on.
+func (r *Run) NoQueue(step int, child string) {
+	switch recorded := r.nameAt(step); recorded {
+	case "":
+		r.reach(step, child)
+	case child:
+		r.Read(step)
+		r.note(func() {
+			r.end = "has no queue"
+			reason := fmt.Sprintf("the queue %s is nil in %s, so register it before dbos.Launch", quote(r.snapshot.Steps[step].Queue), r.describe(step))
+			if len(r.unread) > 0 {
+				r.doubt(variables.DoubtQueue, "%s", reason)
+			} else {
+				r.finding = r.finding.and(Result{Reason: reason})
+			}
+		})
+	default:
+		r.Misfit(difference(step, recorded, child))
+	}
 	r.Stop()
 }

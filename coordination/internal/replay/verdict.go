@@ -2,12 +2,14 @@ package replay
 
 import (
 	"context"
-	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/timing"
+	"github.com/kesita/platform/internal/variables"
 )
 
 // How a replay ends, and what that says about its history.
@@ -32,7 +34,7 @@ func (r *Run) call(function func() error) {
 		case undocumented.IsDecodingError(err) && isAwaited(r.nameAt(r.last)):
 			r.misfit("%s no longer decodes into the code's type", r.lastResult())
 		case len(r.unread) == 0 && !r.anyFailed():
-			r.doubt("%s, the code ends with an error, although no step has failed", r.position())
+			r.doubt(variables.DoubtError, "%s, the code ends with an error, although no step has failed", r.position())
 			fallthrough
 		default:
 			r.end = "ends with an error"
@@ -62,6 +64,7 @@ func (r *Run) await(ctx context.Context) {
 		r.mu.Lock()
 		wait := r.patience()
 		r.mu.Unlock()
+		still := time.AfterFunc(timing.ReplayQuiet/2, r.standsStill)
 		select {
 		case <-r.moved:
 			quiet = wait == 0
@@ -70,6 +73,7 @@ func (r *Run) await(ctx context.Context) {
 		case <-ctx.Done():
 			quiet = true
 		}
+		still.Stop()
 	}
 	r.note(func() { r.over = true })
 }
@@ -88,24 +92,42 @@ func (r *Run) patience() time.Duration {
 	return timing.ReplayStall
 }
 
+// firstUnread returns the first checkpoint that the code has not asked for, or -1.
+func (r *Run) firstUnread() int {
+	if len(r.unread) == 0 {
+		return -1
+	}
+	return slices.Min(slices.Collect(maps.Keys(r.unread)))
+}
+
+// judge is Run.result, except that it lets a plain workflow end before its history does if a worker would.
+func (c *Checker) judge(ctx context.Context, w *registered, r *Run) (result Result, err error) {
+	if result = r.result(); w.managed || result.Verdict != Misfit || r.finding.Verdict == Misfit { // an early end is the only other misfit
+		return result, nil
+	}
+	may := c.config.Accepted.Has(variables.EarlyEnd)
+	if !may {
+		may, err = c.config.Journal.MayEndEarly(ctx, r.snapshot.WorkflowID, r.firstUnread())
+	}
+	if may {
+		return r.finding.and(Result{Reason: result.Reason + ", which is allowed"}), nil
+	}
+	return misfit("%s; if that is right, add end to %s", result.Reason, variables.ReplayDoubtful), err
+}
+
 // result returns the verdict on a replay that is over.
 func (r *Run) result() Result {
-	first := -1
-	for step := range r.unread {
-		if first < 0 || step < first {
-			first = step
-		}
-	}
+	first := r.firstUnread()
 	switch {
-	case r.finding.Verdict != "" && (r.finding.Verdict == Misfit || r.refused || first < 0 || !strings.HasPrefix(r.end, "ends")):
-		return r.finding
-	case first < 0:
-		return Result{Verdict: Fits}
+	case r.finding.Verdict == Misfit, r.refused, first < 0:
+		return r.finding.and(Result{})
 	case !r.halted:
-		return Result{Doubtful, fmt.Sprintf("%s, the code stands still and does not reach %s", r.position(), r.describe(first))}
+		return r.finding.and(doubt(variables.DoubtStalled, "%s, the code stands still and does not reach %s", r.position(), r.describe(first)))
 	case strings.HasPrefix(r.end, "ends"):
-		return Result{Misfit, fmt.Sprintf("the code %s before %s", r.end, r.describe(first))}
+		return misfit("the code %s before %s", r.end, r.describe(first))
+	case r.beyond < 0 && r.finding.Verdict == Doubtful: // that doubt says why the replay has stopped
+		return r.finding
 	}
 	// A call that failed before it was recorded leaves such a gap too.
-	return Result{Doubtful, fmt.Sprintf("the code %s as step %d, which has no checkpoint although %s has one", r.end, r.beyond, r.describe(first))}
+	return r.finding.and(doubt(variables.DoubtGap, "the code %s as step %d, which has no checkpoint although %s has one", r.end, r.beyond, r.describe(first)))
 }

@@ -21,6 +21,7 @@ import (
 	"time"
 	"weak"
 
+	"github.com/kesita/platform/coordination/internal/goroutine"
 	"github.com/kesita/platform/coordination/timing"
 )
 
@@ -55,6 +56,10 @@ type Fence struct {
 	latest map[string]weak.Pointer[Run]
 	// strayWrite is when a step last may have written with a context that belongs to no run. mu guards it too.
 	strayWrite time.Time
+	// barred maps the ID of each goroutine that may not write to the argument of Bar. barredCount is the number of those
+	// that can run, so that the ID need not be read while there are none.
+	barred      sync.Map
+	barredCount atomic.Int64
 }
 
 // New returns a Fence. Call Close when it is no longer needed.
@@ -66,6 +71,38 @@ func New(terminate Terminate) *Fence {
 
 // Close gives up on the sessions that are still being terminated.
 func (f *Fence) Close() { f.close() }
+
+// Bar refuses the writes of the calling goroutine, whatever their context, until lift is called. Once strict is closed,
+// it also refuses the statements that only may write, such as the call of an unknown function.
+func (f *Fence) Bar(strict <-chan struct{}) (lift func()) {
+	id := goroutine.ID()
+	f.barred.Store(id, strict)
+	f.barredCount.Add(1)
+	return func() {
+		f.barred.Delete(id)
+		f.barredCount.Add(-1)
+	}
+}
+
+// Suspend blocks the calling goroutine until a channel is closed. Meanwhile its bar costs the others nothing.
+func (f *Fence) Suspend(until <-chan struct{}) {
+	if f.Barred() {
+		f.barredCount.Add(-1)
+		defer f.barredCount.Add(1)
+	}
+	<-until
+}
+
+// Barred reports whether the calling goroutine may not write. It returns false for nil.
+func (f *Fence) Barred() bool { return f.bar() != nil }
+
+func (f *Fence) bar() (strict <-chan struct{}) {
+	if f != nil && f.barredCount.Load() > 0 {
+		stored, _ := f.barred.Load(goroutine.ID())
+		strict, _ = stored.(<-chan struct{})
+	}
+	return strict
+}
 
 // Run is one execution of a workflow's function, with everything that it starts.
 type Run struct {
@@ -169,6 +206,9 @@ func (r *Run) Superseded() bool { return r.superseded.Load() }
 
 // Quiet reports whether the run has been ended, and none of its writes can commit any more.
 func (r *Run) Quiet() bool { return isClosed(r.quiet) }
+
+// Quieted returns a channel that is closed when Quiet becomes true.
+func (r *Run) Quieted() <-chan struct{} { return r.quiet }
 
 func (r *Run) earlierIsQuiet() bool { return r.earlierQuiet == nil || isClosed(r.earlierQuiet) }
 
