@@ -172,6 +172,12 @@ type Queue struct {
 	// Priority still orders the whole queue. Partitions whose work has the same priority are served
 	// in random order.
 	PerPartition int
+	// OpenPerPartition is how many workflows with the same partition may have begun and not ended.
+	// Unlike PerPartition, it counts those that wait, so 1 allows one open order for each customer.
+	// Priority then orders each partition, but not the whole queue. The default, 0, means no limit.
+	OpenPerPartition int
+	// Rate limits how many workflows may begin in a period. Default: no limit.
+	Rate workflow.Rate
 }
 
 // check returns a *journal.RequestError for the first field that the database cannot store, or for
@@ -192,7 +198,10 @@ func (q Queue) check() error {
 	if q.PerPartition > math.MaxInt32 {
 		return journal.TooLarge("concurrency of a partition", int64(q.PerPartition), math.MaxInt32, "workflows")
 	}
-	return nil
+	if q.OpenPerPartition < 0 || q.OpenPerPartition > math.MaxInt32 {
+		return journal.Invalid("limit on the open workflows of a partition", "must be between 0 and %d", math.MaxInt32)
+	}
+	return q.Rate.Validate()
 }
 
 // perWorker returns how many of the queue's workflows one worker may run.

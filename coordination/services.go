@@ -24,6 +24,7 @@ import (
 // names of the queues to poll. It is safe to call again after an error.
 func (r *Runtime) declare(ctx context.Context) (queues []string, err error) {
 	r.mayRun.Store(true)
+	r.host.Seal()
 	if err := r.journal.NoteService(ctx, r.config.Reopens); err != nil {
 		return nil, err
 	}
@@ -50,7 +51,9 @@ func (r *Runtime) declare(ctx context.Context) (queues []string, err error) {
 			return nil, fmt.Errorf("%w: register queue %s: %w", errSDK, q.Name, err)
 		}
 		queues = append(queues, q.Name)
-		limits[q.Name] = journal.QueueLimit{Global: q.Concurrency, Worker: q.perWorker(), Partition: q.PerPartition}
+		limits[q.Name] = journal.QueueLimit{
+			Global: q.Concurrency, Worker: q.perWorker(), Partition: q.PerPartition, Open: q.OpenPerPartition, Starts: q.Rate.Starts, Period: q.Rate.Per,
+		}
 	}
 	if err := r.declareRole(ctx); err != nil {
 		return nil, err
@@ -148,6 +151,7 @@ func (r *Runtime) startServices(ctx context.Context, watch monitor.Config, more 
 		})),
 		r.probe,
 		loop.New(loop.Every(r.config.Timing.Scan), r.excuseLockWaits),
+		loop.New(loop.Spread(r.config.Timing.Scan), loop.Lasting(r.log, "unread messages", r.config.Timing.Blind(), r.reportUnread)),
 		monitor.NewQueues(watch),
 		monitor.NewStuckWork(watch),
 		duringDrain{monitor.NewSlowSteps(watch, r.host.Steps, r.journal.NoteSlowSteps)},
@@ -166,6 +170,14 @@ func (r *Runtime) polled(seen journal.Outlook, err error) {
 		r.handovers.Wake()
 	}
 	r.timers.Note(seen, err)
+}
+
+// reportUnread logs the workflows that have ended with unread messages.
+func (r *Runtime) reportUnread(ctx context.Context) error {
+	return r.journal.SearchUnread(ctx, r.config.Timing.Scan, func(id, name string, unread journal.Unread) {
+		r.log.Warn(ctx, event.Workflow, event.MessagesUnread, slog.String("workflow_id", id), slog.String("workflow_name", name),
+			slog.Int64("messages", unread.Messages), slog.Any("topics", unread.Topics))
+	})
 }
 
 // summarise logs the periodic heartbeat line. Monitoring counts live workers by it, and raises an

@@ -150,6 +150,7 @@ func workflowLines() []Line {
 		{Workflow, HistoryLong, slog.LevelWarn, "a workflow's history has used another quarter of its limit; it should call `workflow.Continue`"},
 		{Workflow, QueueUnknown, slog.LevelWarn, "a workflow put work on a queue that no worker has registered; it waits until one does"},
 		{Workflow, StandingStill, slog.LevelError, "a workflow's code hangs between two steps, or in a step of a plain DBOS workflow"},
+		{Workflow, MessagesUnread, slog.LevelWarn, "a workflow has ended without reading all its messages; the line has their number and their topics"},
 		{Workflow, TickSkipped, slog.LevelInfo, "a schedule dropped a tick; the line has the run that has not ended"},
 		{Workflow, SchedulesCollide, slog.LevelWarn, "two schedules of one workflow have different queues and a tick in common, which only one queue gets; give one a name"},
 		{Workflow, SDK, slog.LevelWarn, "the SDK wrote a warning or an error"},

@@ -117,6 +117,7 @@ const (
 	SettlementFailed  Reason = "settlement_failed"
 	Settled           Reason = "settled"
 	WorkflowsDeleted  Reason = "workflows_deleted"
+	MessagesUnread    Reason = "messages_unread"
 	TickSkipped       Reason = "tick_skipped"
 	SchedulesCollide  Reason = "schedules_collide"
 	RetentionFailed   Reason = "retention_failed"

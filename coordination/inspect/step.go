@@ -89,6 +89,11 @@ func failed(s *journal.Situation) diagnosis {
 		a.remedy, a.command = "it has been forked, so a retry would do its work twice; see the fork:", "kesita explain "+quote(fork)
 		return a
 	}
+	if n := len(s.Checkpoints); n > 0 && s.Failure.Step == "" {
+		a.remedy = "no step failed, so a retry repeats none, and helps only once the code has changed; to run a step again, fork at that step, such as the last:"
+		a.command = fmt.Sprintf("kesita workflows fork --step %d %s", s.Checkpoints[n-1].Number, quote(s.ID))
+		return a
+	}
 	return withNewDeadline(s, a)
 }
 

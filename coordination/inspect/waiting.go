@@ -107,6 +107,13 @@ func limited(s *journal.Situation) (diagnosis, bool) {
 			}, true
 		}
 	}
+	if q.OpenLimit != nil && q.OpenUsed >= *q.OpenLimit {
+		return diagnosis{
+			cause:  CauseWaitingForCapacity,
+			why:    fmt.Sprintf("partition %s of queue %s has %d of %d open workflows, including those that wait", w.Partition, w.Queue, q.OpenUsed, *q.OpenLimit),
+			remedy: "nothing: it can start when one of those workflows ends",
+		}, true
+	}
 	for _, l := range []struct {
 		what  string
 		limit *int64

@@ -3,6 +3,7 @@ package inspect
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -126,6 +127,9 @@ func explain(workflowID string, s *journal.Situation) Explanation {
 	}
 	a := diagnose(s)
 	e.Cause, e.Why, e.Until, e.Move, e.Command = a.cause, a.why, a.until, a.remedy, a.command
+	if s.Unread.Messages > 0 {
+		e.Why += fmt.Sprintf("; messages that it left unread: %d, on the topics %q", s.Unread.Messages, s.Unread.Topics)
+	}
 	return e
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/google/uuid"
@@ -39,6 +40,8 @@ type Situation struct {
 	Awaited Awaited
 	// SDKWait is nil unless the workflow is claimed and seems to be waiting inside an SDK call.
 	SDKWait *SDKWait
+	// Unread is zero unless the workflow has ended with unread messages.
+	Unread Unread
 	// RecordedError is the workflow's error as the SDK encoded it. It is empty if the login may not
 	// read it.
 	RecordedError string
@@ -86,6 +89,9 @@ type QueueRoom struct {
 	PartLimit, PartWorkerLimit, PartRateLimit *int64
 	PartUsed, PartWorkerUsed, PartRateUsed    int64
 	RateFreeAt, PartRateFreeAt                *time.Time
+	// OpenLimit is the partition's limit on workflows that have begun and not ended.
+	OpenLimit *int64 `db:"-"`
+	OpenUsed  int64  `db:"-"`
 	// Ahead counts the workflows that will be claimed before this one.
 	Ahead       int64
 	LastClaimAt *time.Time
@@ -158,6 +164,10 @@ func Explain(ctx context.Context, db Connection, workflowID string) (*Situation,
 	if err := s.readSDKWait(ctx, db); err != nil {
 		return nil, err
 	}
+	if err := s.readUnread(ctx, db); err != nil {
+		return nil, fmt.Errorf("count unread messages: %w", err)
+	}
+	s.Workflow.Priority &= math.MaxInt32 // see sql/run_admission.sql
 	histories, err := Histories(ctx, db, []string{workflowID})
 	if err != nil {
 		return nil, err
@@ -189,6 +199,9 @@ func (s *Situation) readQueue(ctx context.Context, db Connection) error {
 		return fmt.Errorf("read queue: %w", err)
 	}
 	s.Queue = &room
+	if err := room.readStartLimits(ctx, db, w); err != nil {
+		return fmt.Errorf("read limits on starts: %w", err)
+	}
 	var partition *string
 	if room.Partitioned {
 		partition = &w.Partition
@@ -198,6 +211,47 @@ func (s *Situation) readQueue(ctx context.Context, db Connection) error {
 	}
 	s.Lockers, err = Lockers(ctx, db, WorkflowTable)
 	return err
+}
+
+// readStartLimits adds what the SDK does not count. These limits do not apply to a workflow that has
+// been admitted, whose priority is negative; see sql/run_admission.sql.
+func (q *QueueRoom) readStartLimits(ctx context.Context, db Connection, w Standing) error {
+	if installed, err := mayCall(ctx, db, "start_limits"); !installed || w.Priority < 0 {
+		return err
+	}
+	limits, err := rows[struct {
+		Kind          string
+		Allowed, Used int64
+		FreeAt        *time.Time
+	}](ctx, db, explainQueries.Get("start_limits"), w.Queue, w.Partition)
+	for _, l := range limits {
+		switch l.Kind {
+		case "rate":
+			q.RateUsed, q.RateFreeAt = l.Used, l.FreeAt
+		case "partition_rate":
+			q.PartRateUsed, q.PartRateFreeAt = l.Used, l.FreeAt
+		case "open":
+			q.OpenLimit, q.OpenUsed = &l.Allowed, l.Used
+		}
+	}
+	return err
+}
+
+func (s *Situation) readUnread(ctx context.Context, db Connection) error {
+	if !s.State.Terminal() || s.State == Quarantined {
+		return nil
+	}
+	installed, err := mayCall(ctx, db, "unread_messages")
+	if installed {
+		s.Unread, err = row[Unread](ctx, db, explainQueries.Get("unread"), s.ID)
+	}
+	return err
+}
+
+// mayCall reports whether a function of the coordination schema is installed, and this login may call it.
+func mayCall(ctx context.Context, db Connection, function string) (installed bool, err error) {
+	err = db.QueryRow(ctx, explainQueries.Get("may_call"), function).Scan(&installed)
+	return installed, err
 }
 
 // Group is a set of unfinished workflows that have the same queue, application, version and state,

@@ -99,10 +99,9 @@ func (s *Situation) readStep(ctx context.Context, db Connection) error {
 	return db.QueryRow(ctx, explainQueries.Get("error"), s.ID).Scan(&s.RecordedError)
 }
 
-// findFailedStep names the failed step if no worker has described the failure, as for a plain DBOS
-// workflow.
+// findFailedStep names the failed step if no worker has, as for a plain DBOS workflow.
 func (s *Situation) findFailedStep(ctx context.Context, db Connection) error {
-	if s.Failure.Fault != "" {
+	if s.Failure.Step != "" {
 		return nil
 	}
 	failures, err := stepFailures(ctx, db, s.ID)

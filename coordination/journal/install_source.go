@@ -95,6 +95,18 @@ var multixactsSQL string
 //go:embed sql/install_before_upgrade.sql
 var beforeUpgradeSQL string
 
+//go:embed sql/run_unread.sql
+var unreadSQL string
+
+//go:embed sql/run_replace.sql
+var replaceSQL string
+
+//go:embed sql/run_admission.sql
+var admissionSQL string
+
+//go:embed sql/recovery_needed.sql
+var neededSQL string
+
 // Source returns the SQL that defines the journal's functions, triggers and tables, in the order in
 // which it must be executed. Build.Install executes it.
 func Source() []string {
@@ -102,6 +114,6 @@ func Source() []string {
 		beforeUpgradeSQL, catalogSQL, clientSQL, sdkWorkflowsSQL, checkpointSQL, waitSQL, sdkCallsSQL, replaySQL, mergedSQL, declarationSQL, versionSQL, scheduleSQL,
 		queuesSQL, wakeSQL, waitingClaimsSQL, verdictSQL, takeoverSQL, earlySQL, misfitsSQL, setAsideSQL, straysSQL, quarantineSQL, recordsSQL, retentionSQL,
 		executorsSQL, cancelSQL, retrySQL, prioritySQL, pauseSQL, handoverSQL, rejoinSQL, stopSQL, moveSQL, stepReportsSQL, serviceSQL,
-		reasonsSQL, multixactsSQL, forkSQL, upgradeSQL,
+		reasonsSQL, multixactsSQL, forkSQL, unreadSQL, replaceSQL, admissionSQL, neededSQL, upgradeSQL,
 	}
 }

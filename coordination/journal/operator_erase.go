@@ -51,13 +51,19 @@ func decodeInput(stored string, out any) error {
 // It also deletes the descendants of the forks, but not the children of the given workflows. It
 // cannot find a fork of a fork that retention has deleted, because nothing records where that came from.
 //
+// It deletes no child that an unfinished workflow has started, unless it deletes that workflow too. If
+// such a child is among the given workflows, Erase deletes nothing, and the error names both and
+// matches ErrRequest. Any other such child is kept.
+//
 // The workflows are not settled, and nothing is notified. A worker that is running one of them
-// stops at its next checkpoint, and a workflow that waits for one is not woken. Call Erase in the
-// transaction that deletes their business state.
+// stops at its next checkpoint. Call Erase in the transaction that deletes their business state.
 func (o Operator) Erase(ctx context.Context, workflowIDs []string) error {
-	var deleted int
-	if err := o.db.QueryRow(ctx, eraseQueries.Get("erase_workflows"), workflowIDs).Scan(&deleted); err != nil {
+	var needed, waiter string
+	if err := o.db.QueryRow(ctx, eraseQueries.Get("erase_workflows"), workflowIDs).Scan(&needed, &waiter); err != nil {
 		return fmt.Errorf("erase workflows: %w", err)
+	}
+	if needed != "" {
+		return fmt.Errorf("erase workflows: %w: %q is a child of %q, which has not ended: cancel that, or erase it too", ErrRequest, needed, waiter)
 	}
 	return nil
 }

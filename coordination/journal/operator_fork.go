@@ -136,6 +136,24 @@ type Fork struct {
 // fork is found there only if Start was interrupted.
 func (f Fork) HoldingQueue() string { return holdingQueue + strconv.Itoa(f.Step) }
 
+// Check returns an error that matches ErrRequest if the fork could use a message twice. It passes if
+// the schema is too old to tell.
+func (f Fork) Check(ctx context.Context, db Connection) error {
+	var step *int
+	installed, err := mayCall(ctx, db, "ambiguous_message")
+	if installed {
+		err = db.QueryRow(ctx, forkQueries.Get("ambiguous_message"), f.Original, f.Step).Scan(&step)
+	}
+	switch {
+	case err != nil:
+		return fmt.Errorf("find the messages of the repeated steps: %w", err)
+	case step != nil:
+		return Invalid("fork", "could use a message twice, because that of step %d cannot be told from an equal one on another topic: "+
+			"choose a step before the first of them, or after the last", *step)
+	}
+	return nil
+}
+
 // Start creates the fork, lets it run and logs the change. pool must have the owner's login. It
 // returns false, and changes nothing, if a workflow has the ID already. The exception is a fork that
 // an interrupted call has left in its HoldingQueue, which is completed.
@@ -145,6 +163,9 @@ func (f Fork) Start(ctx context.Context, pool *pgxpool.Pool) (started bool, err 
 	}
 	if f.Step < 0 {
 		return false, Invalid("step", "is negative")
+	}
+	if err := f.Check(ctx, pool); err != nil {
+		return false, err
 	}
 	if err := f.copy(ctx, pool); err != nil {
 		if known, lookErr := Histories(ctx, pool, []string{f.ID}); lookErr != nil || len(known) == 0 {

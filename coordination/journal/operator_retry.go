@@ -24,6 +24,23 @@ func (o Operator) RetryObstacles(ctx context.Context, workflowIDs []string) (ove
 	return overdue, cancelled, nil
 }
 
+// RetryDoubts lists two kinds of failed workflow. Those in noStep have checkpoints, but no step at
+// which they failed, so a retry would repeat none. RetryFailed skips those in ambiguous, because they
+// could use a message twice. Both lists are empty if the schema is too old to tell.
+func (o Operator) RetryDoubts(ctx context.Context, workflowIDs []string) (noStep, ambiguous []string, err error) {
+	if err := checkIDs(workflowIDs...); err != nil {
+		return nil, nil, err
+	}
+	installed, err := mayCall(ctx, o.db, "ambiguous_message")
+	if installed {
+		err = o.db.QueryRow(ctx, operatorQueries.Get("retry_doubts"), workflowIDs).Scan(&noStep, &ambiguous)
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("find the steps that a retry repeats: %w", err)
+	}
+	return noStep, ambiguous, nil
+}
+
 // ExtendDeadline moves the deadline of each given workflow that has failed or is quarantined to at
 // least d from now, by the database's clock. It returns the workflows whose deadline moved. A
 // workflow without a deadline does not get one. Call it in the same transaction as the retry.

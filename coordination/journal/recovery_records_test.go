@@ -35,6 +35,9 @@ const recordedSQL = `
 	insert into "Billing".transaction_completion (workflow_id, step_id) select 'subject', generate_series(1, 3);
 	insert into workflow_coordination.message (workflow_id, topic, body, step) select 'subject', 't', '', generate_series(1, 3, 2);
 	insert into workflow_coordination.message_key values ('subject', 't', '');
+	insert into workflow_coordination.closed_topic values ('subject', 't', 3);
+	insert into workflow_coordination.shared_child values ('subject', 'child');
+	insert into workflow_coordination.open_workflow values ('subject', 'orders', 0);
 	insert into workflow_coordination.wait values ('subject', 1, '', 'message', 'subject', 't');
 	delete from workflow_coordination.notice; -- as workers do within moments
 	insert into workflow_coordination.notice (workflow_id, due) values ('subject', '2999-01-01');
@@ -142,6 +145,7 @@ func TestRecords_OfTheRepeatedStepsAreDeletedByARetry(t *testing.T) {
 	}, removed)
 	require.Equal(t, []string{"m3"}, one[[]string](t, r.owner, `select array(select message from dbos.notifications where not consumed)`))
 	require.Zero(t, one[int](t, r.owner, `select count(*) from dbos.streams where value <> ''`), "the stream is open again")
+	require.Zero(t, r.rows(t)["workflow_coordination.closed_topic"], "the topic is open again")
 	require.True(t, one[bool](t, r.owner, `select error is null from dbos.workflow_status`))
 }
 

@@ -30,7 +30,7 @@ type Retired struct {
 // that period applies; see Declare.
 //
 // It keeps unfinished, quarantined and parked workflows, and the parents and children of unfinished
-// ones. It never deletes executors.
+// ones, including the children that they share. It never deletes executors.
 func (j *Journal) Retire(ctx context.Context, age time.Duration, limit int, from Place) (Retired, error) {
 	var r Retired
 	var next *int64

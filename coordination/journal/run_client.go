@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/pgerr"
@@ -19,11 +21,7 @@ import (
 // Submit enqueues a workflow, unless it exists already. An invalid request gets a *RequestError,
 // which leaves the transaction usable. version may be Current.
 func Submit(ctx context.Context, db Connection, application, version string, r Request) error {
-	var named *string
-	err := CheckText("application", application)
-	if version != Current {
-		named, err = &version, cmp.Or(err, CheckName("version", version))
-	}
+	named, err := checkTarget(application, version)
 	if err != nil {
 		return err
 	}
@@ -37,17 +35,64 @@ func Submit(ctx context.Context, db Connection, application, version string, r R
 	return err
 }
 
+// checkTarget validates the application and the version of a submission. named is nil for Current.
+func checkTarget(application, version string) (named *string, err error) {
+	if err = CheckText("application", application); version == Current {
+		return nil, err
+	}
+	return &version, cmp.Or(err, CheckName("version", version))
+}
+
+// SubmitOrReplace implements workflow.Client.SubmitOrReplace. The delay is counted from now. outcome
+// is "added", "replaced" or "duplicate", and id is the workflow that it refers to.
+func SubmitOrReplace(ctx context.Context, db Connection, application, version, key string, r Request, now time.Time) (id, outcome string, err error) {
+	named, err := checkTarget(application, version)
+	if err != nil {
+		return "", "", err
+	}
+	input, err := r.EncodeWithKey(key)
+	if err != nil {
+		return "", "", err
+	}
+	carrier, end := tracing.Submit(ctx, r.Workflow, r.ID)
+	defer func() { end(string(pgerr.Of(err))) }()
+	for again := true; again; again = failedAtCommit(err, "replace_at_commit") { // the workflow has just begun
+		err = db.QueryRow(ctx, runQueries.Get("submit_or_replace"), application, named, r.Queue, r.Workflow, r.ID, string(input), r.options(now, carrier), key).
+			Scan(&outcome, &id)
+	}
+	switch {
+	case errors.Is(err, pgx.ErrNoRows):
+		return "", "", refusal("other_application")
+	case err != nil:
+		return "", "", err
+	case outcome == "in_use", outcome == "refused":
+		return "", "", refusal(outcome)
+	}
+	return id, outcome, nil
+}
+
 // Send sends a message to a workflow. A message wrapped by WithKey is stored only once for each
 // key.
 func Send(ctx context.Context, db Connection, id, topic string, message any) error {
-	switch body, key, err := EncodeMessage(id, topic, message); {
+	body, key, err := EncodeMessage(id, topic, message)
+	switch {
 	case err != nil:
-		return err
 	case key == "":
-		return do(ctx, db, "send", id, topic, string(body))
+		err = do(ctx, db, "send", id, topic, string(body))
 	default:
-		return do(ctx, db, "send_with_key", id, topic, string(body), key)
+		err = do(ctx, db, "send_with_key", id, topic, string(body), key)
 	}
+	if failedAtCommit(err, "check_receiver") {
+		return ErrEnded
+	}
+	return err
+}
+
+// failedAtCommit reports whether err comes from the deferred trigger with this name. A statement gets
+// such an error only if it commits by itself.
+func failedAtCommit(err error, trigger string) bool {
+	pg, is := errors.AsType[*pgconn.PgError](err)
+	return is && pg.ConstraintName == trigger
 }
 
 // CancelAtCommit cancels a workflow and its unfinished descendants when the transaction commits.

@@ -5,6 +5,7 @@ import (
 	_ "embed" // the queries
 	"encoding/json"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -24,8 +25,9 @@ type Manual struct{ Database }
 
 // Work is a claimed workflow.
 type Work struct {
-	ID, Name string
-	Input    []byte
+	ID, Name         string
+	Queue, Partition string
+	Input            []byte `db:"-"`
 }
 
 // OpenManual opens the journal through a pool with the owner's login. It refuses a database that
@@ -42,16 +44,23 @@ func OpenManual(ctx context.Context, owner *pgxpool.Pool) (Manual, error) {
 // Claim cancels the workflows that are past their deadline, and claims one that can run. If none
 // can, it returns nil and the time at which the next one can, which is zero if there is none.
 func (s Manual) Claim(ctx context.Context, now time.Time) (*Work, time.Time, error) {
+	return s.ClaimIf(ctx, now, func(Work) bool { return true })
+}
+
+// ClaimIf is like Claim, and passes over the workflows that admit refuses.
+func (s Manual) ClaimIf(ctx context.Context, now time.Time, admit func(Work) bool) (*Work, time.Time, error) {
 	if err := s.Pool.QueryRow(ctx, manualQueries.Get("overdue"), now.UnixMilli()).Scan(nil); err != nil {
 		return nil, now, err
 	}
-	var w Work
-	err := s.Pool.QueryRow(ctx, manualQueries.Get("claim"), now.UnixMilli(), s.Executor).Scan(&w.ID, &w.Name, &w.Input)
-	if !errors.Is(err, pgx.ErrNoRows) {
-		return &w, now, err
+	ready, err := rows[Work](ctx, s.Pool, manualQueries.Get("ready"), now.UnixMilli())
+	if err != nil {
+		return nil, now, err
+	}
+	if i := slices.IndexFunc(ready, admit); i >= 0 {
+		return &ready[i], now, s.Pool.QueryRow(ctx, manualQueries.Get("claim"), ready[i].ID, s.Executor).Scan(&ready[i].Input)
 	}
 	var next pgtype.Timestamptz
-	err = s.Pool.QueryRow(ctx, manualQueries.Get("next")).Scan(&next)
+	err = s.Pool.QueryRow(ctx, manualQueries.Get("next"), now.UnixMilli()).Scan(&next)
 	return nil, next.Time.UTC(), err
 }
 

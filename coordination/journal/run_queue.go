@@ -1,8 +1,8 @@
 package journal
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"time"
 )
@@ -48,19 +48,30 @@ func (j *Journal) Configure(ctx context.Context, limits, partitions map[string]i
 }
 
 // QueueLimit is how many workflows of a queue may run on all workers together, on one worker, and
-// in one partition. Partition is 0 for no limit.
-type QueueLimit struct{ Global, Worker, Partition int }
+// in one partition. Open is how many may have begun and not ended in one partition, and Starts how
+// many may begin in each Period. Partition, Open and Starts are 0 for no limit.
+type QueueLimit struct {
+	Global, Worker, Partition, Open, Starts int
+	Period                                  time.Duration
+}
 
 // ConfigureQueues is like Configure, and also records the limits per worker.
 func (j *Journal) ConfigureQueues(ctx context.Context, queues map[string]QueueLimit, poll time.Duration) error {
-	limits, partitions := map[string]json.RawMessage{}, map[string]int{}
+	limits, partitions := map[string]any{}, map[string]int{}
 	for name, q := range queues {
-		limits[name] = fmt.Appendf(nil, `{"global": %d, "worker": %d}`, q.Global, q.Worker)
-		if q.Worker == q.Global { // as earlier releases write it, so that the configuration keeps its rank
-			limits[name] = fmt.Append(nil, q.Global)
-		}
+		fields := map[string]any{"global": q.Global, "worker": q.Worker}
 		if q.Partition > 0 {
 			partitions[name] = q.Partition
+		}
+		if q.Open > 0 { // the SDK applies the limit to plain DBOS workflows, which keep their slots while they wait
+			fields["open"], partitions[name] = q.Open, min(q.Open, cmp.Or(partitions[name], q.Open))
+		}
+		if q.Starts > 0 {
+			fields["rate"], fields["period"] = q.Starts, q.Period.Seconds()
+		}
+		limits[name] = fields
+		if q == (QueueLimit{Global: q.Global, Worker: q.Global, Partition: q.Partition}) { // as earlier releases write it, so that the configuration keeps its rank
+			limits[name] = q.Global
 		}
 	}
 	if _, err := j.control.Exec(ctx, runQueries.Get("limit"), j.executor, limits, poll.Seconds(), partitions); err != nil {

@@ -136,8 +136,13 @@ func doLarge(ctx context.Context, tx pgx.Tx, query string, args ...any) error {
 
 // Continue implements Continuer.
 func (t *transaction) Continue(ctx context.Context, id string, input json.RawMessage, first Record) error {
+	return t.ContinueOn(ctx, id, input, first, false)
+}
+
+// ContinueOn is like Continue. With current, the workflow also gets the current version.
+func (t *transaction) ContinueOn(ctx context.Context, id string, input json.RawMessage, first Record, current bool) error {
 	output, _ := first.Encode()
-	return do(ctx, t.tx, "continue", t.db.Executor, t.db.Application, id, base64.StdEncoding.EncodeToString(input), first.Name, output)
+	return do(ctx, t.tx, "continue", t.db.Executor, t.db.Application, id, base64.StdEncoding.EncodeToString(input), first.Name, output, current)
 }
 
 // parts reassembles a stored value from the rows that the SQL function parts() returns. For each

@@ -53,6 +53,14 @@ func (r Request) Encode() ([]byte, error) {
 	return EncodeValue("input", r.Input)
 }
 
+// EncodeWithKey is like Encode, and also checks the key of SubmitOrReplace.
+func (r Request) EncodeWithKey(key string) ([]byte, error) {
+	if err := checkKey("key", key); err != nil {
+		return nil, err
+	}
+	return r.Encode()
+}
+
 // options returns the p_options argument of add_workflow(). The delay is counted from now. carrier
 // is the workflow's trace context, and may be nil.
 func (r Request) options(now time.Time, carrier map[string]string) map[string]any {
@@ -92,7 +100,7 @@ func (keyed) MarshalJSON() ([]byte, error) {
 func EncodeMessage(id, topic string, message any) (body []byte, key string, err error) {
 	err = cmp.Or(CheckName("id", id), CheckName("topic", topic))
 	if k, hasKey := message.(keyed); hasKey {
-		key, message, err = k.key, k.message, cmp.Or(err, checkKey(k.key))
+		key, message, err = k.key, k.message, cmp.Or(err, checkKey("message key", k.key))
 	}
 	if err != nil {
 		return nil, "", err
@@ -101,14 +109,14 @@ func EncodeMessage(id, topic string, message any) (body []byte, key string, err 
 	return body, key, err
 }
 
-// checkKey validates a message key. Unlike CheckName it reserves no prefix, because keys often come
+// checkKey validates a key. Unlike CheckName it reserves no prefix, because keys often come
 // from other systems, and a random key may begin with a dash.
-func checkKey(key string) error {
+func checkKey(field, key string) error {
 	switch {
 	case key == "":
-		return Invalid("message key", "is empty")
+		return Invalid(field, "is empty")
 	case len(key) > LongestName:
-		return TooLarge("message key", int64(len(key)), LongestName, "bytes")
+		return TooLarge(field, int64(len(key)), LongestName, "bytes")
 	}
-	return CheckText("message key", key)
+	return CheckText(field, key)
 }

@@ -84,6 +84,8 @@ type Wait struct {
 	Kind, Subject, Topic string
 	// Until is zero if the wait has no timeout.
 	Until time.Time
+	// Closes is set if a timeout closes the topic. It is not stored.
+	Closes bool
 }
 
 // Answer is the result of a wait: a message, an event, or the result of a workflow.

@@ -114,7 +114,8 @@ type DB = journal.Connection
 //
 // If a workflow with this ID and name already exists, Submit returns nil and changes nothing, even
 // if the input or the options differ. The error matches [ErrRequest] if the request is invalid, or
-// if the ID belongs to a workflow with another name.
+// if the ID belongs to a workflow with another name. To let the newer request win, use
+// [Client.SubmitOrReplace].
 func (c *Client) Submit(ctx context.Context, db DB, r Request) error {
 	if c == nil {
 		return during("submit", journal.Invalid("client", "is nil; use OpenClient"))
@@ -128,8 +129,10 @@ func (c *Client) Submit(ctx context.Context, db DB, r Request) error {
 // stored as JSON of at most 1 MiB, and the topic follows the rules for the names in a [Request].
 // Each call adds a message, so if the call may be repeated, wrap the message with [WithKey].
 //
-// The error matches [ErrNotFound] for an unknown ID, [ErrEnded] if the workflow has ended, and
-// [ErrRequest] for an invalid argument.
+// The error matches [ErrNotFound] for an unknown ID, [ErrEnded] if the workflow has ended or has
+// closed the topic, and [ErrRequest] for an invalid argument. If db is a transaction, and either
+// happens before its commit, the commit fails with a serialization failure (SQLSTATE 40001). Repeat
+// the transaction, and Send returns ErrEnded.
 func (*Client) Send(ctx context.Context, db DB, id, topic string, message any) error {
 	return during(operation("send", topic), withDB(ctx, db, func() error { return journal.Send(ctx, db, id, topic, message) }))
 }

@@ -1,6 +1,8 @@
 package workflow
 
 import (
+	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strconv"
@@ -22,7 +24,7 @@ const (
 // loops for a long time, because each wake-up replays the whole history, and [Limits] bounds its
 // length. Pass all state that the loop needs in the input.
 //
-// It remains the same workflow. It keeps its ID, queue, priority, partition, deadline, parent,
+// It remains the same workflow. It keeps its ID, version, queue, priority, partition, deadline, parent,
 // children, events, unread messages and message keys. [Client.Result] and a parent keep waiting for
 // its final result, and [Cancel] and [Send] reach it as before. Its checkpoints and the messages
 // that it has received are deleted in the same commit, so an operator's retry cannot go back beyond
@@ -31,7 +33,21 @@ const (
 // On success, Continue ends the run and does not return. It returns [ErrRequest] for an input that
 // exceeds 1 MiB or does not fit the parameter of the workflow's function. Any other error ends the
 // run; return it.
-func Continue(ctx Context, input any) error {
+func Continue(ctx Context, input any) error { return continueOn(ctx, input, false) }
+
+// ContinueOnCurrentVersion is like [Continue], but the new history runs on the version that is current
+// at that moment; see [CurrentVersion]. A workflow that never ends therefore does not keep old workers
+// alive. Every later version must accept the input, and serve the workflow's queue.
+//
+// The workflow keeps its version if the workers of the current one have not registered its name.
+func ContinueOnCurrentVersion(ctx Context, input any) error { return continueOn(ctx, input, true) }
+
+// versionedContinuer is a journal.Continuer that knows versions, which the test kit's memory does not.
+type versionedContinuer interface {
+	ContinueOn(ctx context.Context, id string, input json.RawMessage, first journal.Record, current bool) error
+}
+
+func continueOn(ctx Context, input any, current bool) error {
 	r := runOf(ctx)
 	if err := r.checkNextStep(); err != nil {
 		return fmt.Errorf("continue: %w", err)
@@ -49,6 +65,9 @@ func Continue(ctx Context, input any) error {
 	}
 	first := journal.Record{Name: continuedStep, Value: strconv.AppendInt(nil, r.continued+1, 10)}
 	err = r.transact(func(tx journal.Tx) error {
+		if continuer, can := tx.(versionedContinuer); can {
+			return continuer.ContinueOn(r.sdk, r.WorkflowID, text, first, current)
+		}
 		if continuer, can := tx.(journal.Continuer); can {
 			return continuer.Continue(r.sdk, r.WorkflowID, text, first)
 		}

@@ -92,3 +92,29 @@ func TestARetryRunsNothingThatWasCancelledAfterItFailed(t *testing.T) {
 	require.Equal(t, []string{"CANCELLED", "CANCELLED"}, []string{s.Status(t, "paid"), s.Status(t, "child")})
 	s.await(t, "SUCCESS", "unpaid")
 }
+
+func TestContinueOnCurrentVersion_LeavesTheOldWorkers(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	old := func(ctx workflow.Context, id string) (string, error) {
+		if id == "" {
+			return "old", nil
+		} else if _, err := receive(ctx, ""); err != nil {
+			return "", err
+		} else if id == "stays" {
+			return "", workflow.Continue(ctx, "")
+		}
+		return "", workflow.ContinueOnCurrentVersion(ctx, "")
+	}
+	s.register = func(rt workflow.Registrar) { workflow.Register(rt, "shop.dropped", old) }
+	s.work(t, old)
+	s.submit(t, "moves", "stays")
+	require.NoError(t, s.client.Submit(t.Context(), s.api, workflow.Request{Queue: queue, Workflow: "shop.dropped", ID: "dropped", Input: "dropped"}))
+	s.version, s.register = "the-next-version", nil
+	s.work(t, func(workflow.Context, string) (string, error) { return "new", nil })
+
+	for id, want := range map[string]string{"moves": "new", "stays": "old", "dropped": "old"} {
+		s.send(t, id, "")
+		require.Equal(t, want, s.result(t, id), id)
+	}
+}

@@ -22,7 +22,8 @@ var (
 	// ErrNotFound reports that no workflow has the ID. A finished workflow is deleted after the
 	// service's retention period, by default 30 days.
 	ErrNotFound = journal.ErrNotFound
-	// ErrEnded reports that a message was not sent, because the receiving workflow has ended.
+	// ErrEnded reports that a message was not sent, because the receiving workflow has ended, or
+	// has closed the topic; see [ReceiveOrClose].
 	ErrEnded = journal.ErrEnded
 	// ErrTimeout reports that no message or event arrived before the timeout.
 	ErrTimeout = errors.New("nothing came in time")

@@ -57,6 +57,95 @@ func ExampleReceive() {
 	// Output: 1200 cents after 2 reminders, <nil>
 }
 
+// A workflow collects lines until none has come for a minute. No line can slip in while it prints them.
+func ExampleReceiveOrClose() {
+	kit := workflowtest.New(test)
+	workflow.Register(kit, "invoices.batch", func(ctx workflow.Context, lines []string) (int, error) {
+		for {
+			line, err := workflow.ReceiveOrClose[string](ctx, "line", time.Minute)
+			if errors.Is(err, workflow.ErrTimeout) {
+				return workflow.RunStep(ctx, "print", func(context.Context) (int, error) { return fmt.Println(lines) })
+			} else if err != nil {
+				return 0, err
+			}
+			lines = append(lines, line)
+		}
+	})
+
+	kit.Submit(workflow.Request{Queue: "invoices", Workflow: "invoices.batch", ID: "a"})
+	kit.Send("a", "line", "bread")
+	kit.Send("a", "line", "milk")
+	kit.Advance(time.Minute)
+	// Output: [bread milk]
+}
+
+// An invoice is edited twice, and rendered once, a minute after the last edit.
+func ExampleClient_SubmitOrReplace() {
+	kit := workflowtest.New(test) // in an application: client.SubmitOrReplace(ctx, db, key, request)
+	workflow.Register(kit, "invoices.render", func(ctx workflow.Context, edit string) (int, error) {
+		return workflow.RunStep(ctx, "render", func(context.Context) (int, error) { return fmt.Println("rendered the", edit) })
+	})
+
+	for _, edit := range []string{"first edit", "second edit"} {
+		done := kit.SubmitOrReplace("invoice-7", workflow.Request{Queue: "invoices", Workflow: "invoices.render", Input: edit, Delay: time.Minute})
+		fmt.Println(done.Outcome)
+	}
+	kit.Advance(time.Minute)
+	// Output:
+	// added
+	// replaced
+	// rendered the second edit
+}
+
+// One call begins in a minute, and each customer has one open call, which lasts for an hour.
+func ExampleRate() {
+	kit := workflowtest.New(test, // in a service: Service.Rates and Service.OpenPerPartition
+		workflowtest.WithRate("calls", workflow.Rate{Starts: 1, Per: time.Minute}), workflowtest.WithOpenPerPartition("calls", 1))
+	workflow.Register(kit, "invoices.call", func(ctx workflow.Context, _ any) (any, error) {
+		_, err := workflow.RunStep(ctx, "dial", func(ctx context.Context) (int, error) {
+			return fmt.Println(kit.Now().Format("15:04"), workflow.ID(ctx))
+		})
+		if err != nil {
+			return nil, err
+		}
+		return nil, workflow.Sleep(ctx, time.Hour)
+	})
+
+	for i, customer := range []string{"ann", "ann", "bob"} {
+		kit.Submit(workflow.Request{Queue: "calls", Workflow: "invoices.call", ID: fmt.Sprint(customer, i), Partition: customer})
+	}
+	kit.Advance(day)
+	// Output:
+	// 12:00 ann0
+	// 12:01 bob2
+	// 13:00 ann1
+}
+
+// A subscription never ends. Each round begins on the current version, so a new one may change its steps.
+func ExampleContinueOnCurrentVersion() {
+	kit := workflowtest.New(test)
+	deploy := func(step string) {
+		workflow.Register(kit, "invoices.subscription", func(ctx workflow.Context, round int) (any, error) {
+			if _, err := workflow.Receive[bool](ctx, "due", workflow.Forever); err != nil {
+				return nil, err
+			}
+			if _, err := workflow.RunStep(ctx, step, func(context.Context) (int, error) { return fmt.Println(round, step) }); err != nil {
+				return nil, err
+			}
+			return nil, workflow.ContinueOnCurrentVersion(ctx, round+1)
+		})
+	}
+
+	deploy("send letter")
+	kit.Submit(workflow.Request{Queue: "invoices", Workflow: "invoices.subscription", ID: "a", Input: 1})
+	kit.Send("a", "due", true)
+	deploy("send mail")
+	kit.Send("a", "due", true)
+	// Output:
+	// 1 send letter
+	// 2 send mail
+}
+
 // A step that calls another system is retried while that system is unreachable or busy. An answer
 // that rejects the request is final.
 func ExampleRunStep() {

@@ -85,6 +85,8 @@ type Host struct {
 	names  map[string]body
 	// refused joins the errors of all calls of Register that were refused.
 	refused error
+	// sealed is set once no schedule may be added.
+	sealed bool
 	// transactions is the store in which RunTransaction runs. If it is nil, HostConfig.Store is
 	// used.
 	transactions journal.Store

@@ -1,7 +1,9 @@
 package workflow
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -16,8 +18,8 @@ import (
 // The message is stored as JSON of at most 1 MiB. The topic follows the rules for the names in a
 // [Request]. It appears in logs as part of the step's name, so put no user data into it.
 //
-// The error matches [ErrNotFound] for an unknown ID, [ErrEnded] if that workflow has ended, and
-// [ErrRequest] for an invalid argument.
+// The error matches [ErrNotFound] for an unknown ID, [ErrEnded] if that workflow has ended or has
+// closed the topic, and [ErrRequest] for an invalid argument.
 func Send(ctx context.Context, id, topic string, message any) error {
 	name, err := stepName("send", "topic", topic)
 	if err != nil {
@@ -47,12 +49,83 @@ func WithKey(key string, message any) any { return journal.WithKey(key, message)
 // topic. If the message does not fit T, the error is a [*Failure], and the message is removed all
 // the same. If the mismatch looks like a renamed field, the run ends with code_changed instead, and
 // the message stays unread.
+//
+// If a workflow returns directly after a timeout, a message that has arrived in the meantime is still
+// received: the workflow is replayed, and this call returns it. If any step follows the last Receive,
+// use [ReceiveOrClose].
 func Receive[T any](ctx context.Context, topic string, timeout time.Duration) (T, error) {
+	return receive[T](ctx, topic, timeout, false)
+}
+
+// ReceiveOrClose is like [Receive], but when it returns [ErrTimeout], it has also closed the topic.
+// Every message that [Send] or [Client.Send] has accepted on the topic has then been received, and
+// later calls of those return [ErrEnded]. Use it to collect messages until none is left.
+//
+// The topic stays closed until the workflow calls [Continue], or an operator repeats this step.
+// dbos.Send is not refused. The step has the same name as that of Receive, so it can replace Receive
+// in a workflow that has unfinished instances.
+func ReceiveOrClose[T any](ctx Context, topic string, timeout time.Duration) (T, error) {
+	return receive[T](ctx, topic, timeout, true)
+}
+
+func receive[T any](ctx context.Context, topic string, timeout time.Duration, closes bool) (T, error) {
 	name, err := stepName("receive", "topic", topic)
 	if err != nil {
 		return *new(T), err
 	}
-	return await[T](ctx, journal.Wait{Name: name, Kind: journal.ForMessage, Subject: ID(ctx), Topic: topic}, timeout)
+	w := journal.Wait{Name: name, Kind: journal.ForMessage, Subject: ID(ctx), Topic: topic, Closes: closes}
+	out, err := await[T](ctx, w, timeout)
+	if r := runOf(ctx); errors.Is(err, ErrTimeout) && !closes && transactionOf(ctx) == nil {
+		w.Step, r.timedOut = r.next()-1, &w
+	}
+	return out, err
+}
+
+// closeTopic closes the topic of w, unless a message has arrived. The method is not part of
+// journal.Tx, to which none can be added without breaking other implementations.
+func (r *run) closeTopic(tx journal.Tx, w journal.Wait) (closed bool, err error) {
+	if closer, can := tx.(interface {
+		CloseTopic(ctx context.Context, w journal.Wait) (closed bool, err error)
+	}); can {
+		return closer.CloseTopic(r.sdk, w)
+	}
+	return false, errors.ErrUnsupported
+}
+
+// timedOut returns the result of a wait whose time is over.
+func timedOut[T any](r *run, tx journal.Tx, w journal.Wait) (out T, err error) {
+	for w.Closes {
+		if closed, err := r.closeTopic(tx, w); err != nil || closed {
+			return out, cmp.Or(err, ErrTimeout)
+		}
+		if answer, err := tx.Take(r.sdk, w); err != nil {
+			return out, err
+		} else if answer != nil {
+			return answered[T](r, w, answer)
+		}
+	}
+	return out, ErrTimeout
+}
+
+// closeAtEnd is called when the workflow's function has returned with this error. If its last step was
+// a Receive that timed out, it closes that topic. If a message has arrived since, it takes the timeout
+// back and ends the run, which is safe because no step has followed.
+func (r *run) closeAtEnd(outcome error) {
+	w := r.timedOut
+	if w == nil || w.Step != r.next()-1 || r.aborted() != nil || outcome != nil && !errors.Is(outcome, ErrTimeout) {
+		return
+	}
+	w.Until = r.now()
+	var closed bool
+	err := r.transact(func(tx journal.Tx) (err error) {
+		if closed, err = r.closeTopic(tx, *w); err != nil || closed {
+			return err
+		}
+		return tx.Suspend(r.sdk, r.WorkflowID, *w)
+	})
+	if err == nil && !closed {
+		_ = r.abortOn(errSuspended)
+	}
 }
 
 // SetEvent publishes a value under a key, and replaces any earlier value of that key. [GetEvent]

@@ -79,6 +79,7 @@ func Register[P, R any](rt Registrar, name string, fn func(ctx Context, in P) (R
 		r.trace = h.beginTrace(id)
 		r.sdk, r.name = undocumented.OnMismatch(dbos.From(ctx, sdkWatch{r.trace.span.Context(ctx), r}), id, r.metBySDK), name
 		out, err := body(r, in)
+		r.closeAtEnd(err)
 		r.endTrace(err)
 		if errors.Is(r.aborted(), errCodeChanged) {
 			r.setAside()

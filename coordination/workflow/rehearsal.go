@@ -36,6 +36,8 @@ func (h *Host) Rehearse(ctx context.Context, rehearsal Rehearsal) (outcome *jour
 		rehearsal.Fail("no workflow is registered as " + rehearsal.Name)
 		return nil, 0
 	}
+	h.setSealed(true) // the kit has no launch, but a workflow runs only after one
+	defer h.setSealed(false)
 	r := &run{Run: Run{WorkflowID: rehearsal.WorkflowID}, host: h, name: rehearsal.Name, rehearsal: &rehearsal}
 	r.sdk = newKitContext(context.WithValue(ctx, runKey{}, r))
 	out, err := fn(r, rehearsal.Input)

@@ -74,6 +74,8 @@ type run struct {
 	skipped int
 	// continued is how often the workflow has called Continue.
 	continued int64
+	// timedOut is the last Receive that timed out, or nil.
+	timedOut *journal.Wait
 	// claimChecked is when the journal last confirmed the run's claim.
 	claimChecked time.Time
 	rehearsal    *Rehearsal

@@ -49,21 +49,40 @@ type Cron struct {
 // in a rollback, after workers without it had replaced all workers that had it. Workers that serve
 // the same queues must therefore have the same schedules.
 //
-// Call Schedule after [Register] and before the launch. The error matches [ErrRequest], and says
-// what is wrong with c.
+// Call Schedule after [Register] and before the launch. A later call is refused, because the schedule
+// would be gone when this worker ends. The error matches [ErrRequest], and says what is wrong.
 func Schedule(rt Registrar, c Cron) error {
+	h := rt.Host()
 	s, err := parseSchedule(c)
-	if err == nil && !rt.Host().Knows(c.Workflow, c.Workflow) {
+	if err == nil && !h.Knows(c.Workflow, c.Workflow) {
 		err = journal.Invalid("workflow", "is unknown; register the workflow first")
 	}
 	if err == nil {
-		err = rt.Host().checkName(s)
+		err = h.addSchedule(s)
 	}
-	if err != nil {
-		return during(operation("schedule", c.Workflow), err)
+	return during(operation("schedule", c.Workflow), err)
+}
+
+func (h *Host) addSchedule(s *schedule) error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.sealed {
+		return journal.Invalid("schedule", "comes after the launch, and would be lost with this worker; submit a workflow that sleeps and continues instead")
 	}
-	rt.Host().schedules = append(rt.Host().schedules, s)
+	if err := h.checkName(s); err != nil {
+		return err
+	}
+	h.schedules = append(h.schedules, s)
 	return nil
+}
+
+// Seal makes [Schedule] refuse further schedules. The launch calls it.
+func (h *Host) Seal() { h.setSealed(true) }
+
+func (h *Host) setSealed(sealed bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.sealed = sealed
 }
 
 type schedule struct {

@@ -84,3 +84,12 @@ func TestAScheduleThatCannotRunIsRefused(t *testing.T) {
 		require.Error(t, workflow.Schedule(kit, c), "%v", c)
 	}
 }
+
+func TestSchedule_IsRefusedAfterTheLaunch(t *testing.T) {
+	t.Parallel()
+	rt, _ := newSite(t).work(t, receive)
+	err := workflow.Schedule(rt, workflow.Cron{Spec: "@daily", Queue: queue, Workflow: "shop.order"})
+	require.ErrorIs(t, err, workflow.ErrRequest)
+	require.ErrorContains(t, err, "after the launch")
+	require.Empty(t, rt.Host().Schedules())
+}

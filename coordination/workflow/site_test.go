@@ -27,6 +27,8 @@ type site struct {
 	api    *pgx.Conn
 	// queue is the next worker's queue. It has one slot.
 	queue coordination.Queue
+	// version, if set, is that of the next worker.
+	version string
 	// poll, if set, is its polling interval.
 	poll time.Duration
 	// limits are those of the next worker.
@@ -58,7 +60,7 @@ func (s *site) work(t *testing.T, fn code) (rt *coordination.Runtime, stop func(
 	}
 	with.QueuePoll = cmp.Or(s.poll, with.QueuePoll)
 	rt, err := coordination.Open(t.Context(), coordination.Config{
-		Application: fixture.Application, Version: fixture.Version, DatabaseURL: s.d.WorkerURL, Timing: with, Environ: []string{"KESITA_DRAIN_TIME=0s"},
+		Application: fixture.Application, Version: cmp.Or(s.version, fixture.Version), DatabaseURL: s.d.WorkerURL, Timing: with, Environ: []string{"KESITA_DRAIN_TIME=0s"},
 		Queues: []coordination.Queue{s.queue}, Logger: event.JSON(&s.log, slog.LevelWarn), Limits: s.limits,
 	})
 	require.NoError(t, err)

@@ -83,7 +83,7 @@ func await[T any](ctx context.Context, w journal.Wait, timeout time.Duration) (T
 			w.Until = now.Add(timeout).Truncate(time.Millisecond)
 		}
 		if !w.Until.IsZero() && !now.Before(w.Until) {
-			return out, ErrTimeout
+			return timedOut[T](r, tx, w)
 		}
 		if err := tx.Suspend(r.sdk, r.WorkflowID, w); err != nil {
 			return out, err

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"log/slog"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -104,6 +106,7 @@ func prepare(service Service, environ []string, stdout io.Writer) (*process, err
 	for _, name := range service.Queues {
 		p.config.Queues = append(p.config.Queues, coordination.Queue{
 			Name: name, Concurrency: c.concurrency[name], WorkerConcurrency: c.workerConcurrency[name], PerPartition: service.Partitions[name],
+			OpenPerPartition: service.OpenPerPartition[name], Rate: service.Rates[name],
 		})
 	}
 	return p, errors.Join(service.check(c), p.checkService(), p.checkConnections(), p.checkRuntime(), p.signIn())
@@ -113,8 +116,11 @@ func (p *process) checkService() error {
 	if p.service.Register == nil || len(p.service.Queues) == 0 {
 		return fmt.Errorf("%w: service %s has no queue or no Register", coordination.ErrConfiguration, p.service.Application)
 	}
-	for field, limits := range map[string]map[string]int{"Concurrency": p.service.Concurrency, "WorkerConcurrency": p.service.WorkerConcurrency} {
-		for queue := range limits {
+	for field, queues := range map[string]iter.Seq[string]{
+		"Concurrency": maps.Keys(p.service.Concurrency), "WorkerConcurrency": maps.Keys(p.service.WorkerConcurrency),
+		"OpenPerPartition": maps.Keys(p.service.OpenPerPartition), "Rates": maps.Keys(p.service.Rates),
+	} {
+		for queue := range queues {
 			if !slices.Contains(p.service.Queues, queue) {
 				return fmt.Errorf("%w: Service.%s names the queue %q, which is not in Service.Queues", coordination.ErrConfiguration, field, queue)
 			}

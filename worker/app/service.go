@@ -54,6 +54,13 @@ type Service struct {
 	// [workflow.Request.Partition]. A queue without an entry has no such limit. A negative limit,
 	// or a key that is not in Queues, is logged as a warning and ignored.
 	Partitions map[string]int
+	// OpenPerPartition sets, by queue, how many workflows with the same partition may have begun and
+	// not ended; see [coordination.Queue.OpenPerPartition]. Unlike Partitions, it counts those that
+	// wait. A key that is not in Queues is a configuration error.
+	OpenPerPartition map[string]int
+	// Rates sets, by queue, how many workflows may begin in a period. A key that is not in Queues is
+	// a configuration error.
+	Rates map[string]workflow.Rate
 	// Limits bound the results and the history of each workflow; see [workflow.Limits] for the
 	// defaults.
 	Limits workflow.Limits

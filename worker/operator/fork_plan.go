@@ -36,6 +36,11 @@ func (c workflowsForkCommand) plan(ctx context.Context, pool *pgxpool.Pool) (p f
 		if p.exists, err = c.exists(ctx, tx, p); err != nil || p.exists {
 			return err
 		}
+		if err := c.fork(p).Check(ctx, tx); errors.Is(err, journal.ErrRequest) {
+			return Refused(err)
+		} else if err != nil {
+			return err
+		}
 		served, err := journal.NewOperator(tx).QueueExists(ctx, p.Queue)
 		if err != nil {
 			return err
@@ -181,6 +186,9 @@ func (o original) notes(p forkPlan) (list []string) {
 	}
 	if i := slices.IndexFunc(o.Steps, func(s journal.CourseStep) bool { return s.Fatal && s.Number < p.Step }); i >= 0 {
 		list = append(list, fmt.Sprintf("the fork keeps the error of step %d, at which the original failed", o.Steps[i].Number))
+	}
+	if o.State == journal.Failed && p.Kept > 0 && p.Step == o.NextStep {
+		list = append(list, "the fork repeats no step, so it fails like the original unless the code has changed; --step chooses an earlier one")
 	}
 	list = append(list, "the fork has a new ID: send later messages to it, and expect new idempotency keys if they contain the ID")
 	if o.ParentID != "" {

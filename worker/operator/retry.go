@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/kesita/platform/coordination/inspect"
 	"github.com/kesita/platform/coordination/journal"
 )
 
@@ -46,7 +47,14 @@ type workflowsRetryCommand struct {
 // Run implements kong's command.
 func (c workflowsRetryCommand) Run(ctx context.Context, s *Session) error {
 	return c.run(ctx, s, bulk{
-		action: "retried", states: []journal.State{journal.Failed}, adjust: c.withoutObstacles,
+		action: "retried", states: []journal.State{journal.Failed},
+		adjust: func(ctx context.Context, pool *pgxpool.Pool, given, found []string) ([]string, []string, error) {
+			chosen, notes, err := c.withoutObstacles(ctx, pool, given, found)
+			for i, note := range notes {
+				notes[i] = s.rename(note)
+			}
+			return chosen, notes, err
+		},
 		check: func(ctx context.Context, pool *pgxpool.Pool, ids []string) error {
 			_, err := c.reopenHook(ctx, s, pool, ids)
 			return err
@@ -86,5 +94,24 @@ func (c workflowsRetryCommand) withoutObstacles(ctx context.Context, pool *pgxpo
 	if len(cancelled) > 0 {
 		notes = append(notes, fmt.Sprintf("workflows that are not retried because they or an ancestor were cancelled: %d", len(cancelled)))
 	}
-	return without(found, slices.Concat(overdue, cancelled, forked)), notes, err
+	if err != nil {
+		return nil, nil, err
+	}
+	chosen, doubts, err := withoutDoubts(ctx, pool, without(found, slices.Concat(overdue, cancelled, forked)))
+	return chosen, append(notes, doubts...), err
+}
+
+// withoutDoubts leaves out the workflows that could use a message twice, and warns of those in which no step would run again. A
+// retry still helps these if their code has changed.
+func withoutDoubts(ctx context.Context, pool *pgxpool.Pool, found []string) (chosen, notes []string, err error) {
+	noStep, ambiguous, err := journal.NewOperator(pool).RetryDoubts(ctx, found)
+	if len(noStep) > 0 {
+		notes = append(notes, fmt.Sprintf("workflows in which no step failed, so that a retry repeats none and helps only if the code has changed: %d; "+
+			"to run a step again, use %s", len(noStep), Printable(inspect.Command("kesita workflows fork --step STEP", noStep[0]))))
+	}
+	if len(ambiguous) > 0 {
+		notes = append(notes, fmt.Sprintf("workflows that are not retried because they could use a message twice: %d; "+
+			"to start before the equal messages, use %s", len(ambiguous), Printable(inspect.Command("kesita workflows fork --step STEP", ambiguous[0]))))
+	}
+	return without(found, ambiguous), notes, err
 }

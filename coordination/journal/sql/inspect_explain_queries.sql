@@ -177,6 +177,16 @@ select (q.polling_interval_sec * 1000)::bigint as poll_ms, q.partition_queue as 
          where w.queue_name = $1 and w.started_at_epoch_ms > floor(extract(epoch from now()) * 1000)::bigint - 600000) / 1000.0) as last_claim_at
   from queue q
 
+-- name: may_call
+-- Whether the function $1 is installed. A command may be newer than the schema.
+select coalesce(has_function_privilege(to_regproc('workflow_coordination.' || $1::text)::oid, 'execute'), false)
+
+-- name: start_limits
+select kind, allowed::bigint, used, to_timestamp(free_ms / 1000.0) as free_at from workflow_coordination.start_limits($1, $2)
+
+-- name: unread
+select messages, topics from workflow_coordination.unread_messages($1)
+
 -- name: holders
 -- The executors that occupy the slots of a queue ($1), or of one of its partitions ($2).
 select coalesce(w.executor_id, '') as executor_id,

@@ -107,8 +107,8 @@ $$;
 
 -- failed_step returns the step at which a failed workflow failed, or nulls if its own code did.
 -- That is the step that the worker recorded. For a plain DBOS workflow none is recorded, so it is the
--- latest step whose error is a part of p_error, or else the last step if that failed. Only the last
--- 50 steps are searched.
+-- latest step whose error is a part of p_error, or else the last step if that failed. The timer that
+-- follows a wait of the SDK does not count as a step. Only the last 50 steps are searched.
 create or replace function workflow_coordination.failed_step(p_workflow text, p_error text, out number integer, out name text)
 language plpgsql stable set search_path = pg_catalog, pg_temp as $$
 declare
@@ -122,7 +122,7 @@ begin
                                 from dbos.operation_outputs o where o.workflow_uuid = p_workflow order by o.function_id desc limit 50) recent
                 where recent.error <> ''
     loop
-        if one.place = 1 then
+        if one.place = 1 or one.place = 2 and one.function_name in ('DBOS.recv', 'DBOS.getEvent') and number is null then
             number := one.function_id;
             name := one.function_name;
         end if;

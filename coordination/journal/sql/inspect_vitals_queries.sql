@@ -92,8 +92,8 @@ select to_timestamp(min(greatest(coalesce(w.started_at_epoch_ms, w.created_at), 
    and (w.started_at_epoch_ms is not null or not exists (select from workflow_coordination.set_aside k where k.workflow_id = w.workflow_uuid offset 0))
 
 -- name: has_retention
--- An older schema has no such view.
-select to_regclass('workflow_coordination.retention') is not null
+-- An older schema lacks some of what the next statement reads.
+select to_regclass('workflow_coordination.shared_child') is not null
 
 -- name: retention
 -- The workflows that retire_workflows should have deleted at least $2 milliseconds ago. $1 is the
@@ -120,5 +120,7 @@ select (select ms from period), count(*), coalesce((select before_ms from period
    and (coalesce((select p.status from dbos.workflow_status p where p.workflow_uuid = w.parent_workflow_id), 'SUCCESS') in ('SUCCESS', 'ERROR', 'CANCELLED')
         or (select o.function_name = 'kesita.continued' and o.completed_at_epoch_ms > w.completed_at from dbos.operation_outputs o
              where o.workflow_uuid = w.parent_workflow_id and o.function_id = 0))
+   and not exists (select from workflow_coordination.shared_child s where s.child_id = w.workflow_uuid
+                      and (select u.status from dbos.workflow_status u where u.workflow_uuid = s.workflow_id) not in ('SUCCESS', 'ERROR', 'CANCELLED') offset 0)
    and not exists (select from (select c.status from dbos.workflow_status c where c.parent_workflow_id = w.workflow_uuid offset 0) c
                     where c.status not in ('SUCCESS', 'ERROR', 'CANCELLED') offset 0)

@@ -91,9 +91,10 @@ begin
              where p.pronamespace = 'workflow_coordination'::regnamespace
                and (p.proname in ('journal_catalog', 'identity', 'faults', 'probe_queue', 'open_transactions', 'executor_of', 'blocker_of', 'data_sources',
                         'current_version', 'takes_new_work')
-                    or l.kind <> 'api' and p.proname in ('step_failures', 'failure_reasons', 'sleep_ends', 'unendable_sessions', 'multixact_members')
+                    or l.kind <> 'api' and p.proname in ('step_failures', 'failure_reasons', 'sleep_ends', 'unendable_sessions', 'multixact_members',
+                        'unread_messages', 'start_limits')
                     or l.kind <> 'reader' and p.proname in ('submit_workflow', 'send_message', 'send_message_once', 'cancel_workflow', 'list_workflows', 'read_result', 'read_events',
-                        'list_versions', 'list_sdk_workflows')
+                        'submit_or_replace', 'read_outcome', 'list_versions', 'list_sdk_workflows')
                        and not exists (select from workflow_coordination.allowed a where (a.login, a.object, a.privileges) = (l.kind, 'workflows', 'none'))
                     or l.kind = 'worker' and p.proname in ('register_executor', 'renew_executor', 'release_executor', 'check_lease',
                         'note_service', 'note_sdk_workflows', 'await_turn', 'keep_turn', 'is_queue_full', 'note_phase', 'look_at_peers', 'recover_vanished',
@@ -105,7 +106,7 @@ begin
                         'read_past', 'read_history', 'read_checkpoints', 'parts', 'stored', 'finish_workflow', 'continue_workflow', 'record_step', 'raise_unrecorded',
                         'read_histories', 'record_steps', 'finish_workflows',
                         'start_workflow', 'set_event', 'take_answer', 'suspend_workflow', 'attend_notices', 'pass_schedule', 'declare_executor', 'declare_role',
-                        'pass_named_schedule', 'define_schedules',
+                        'pass_named_schedule', 'define_schedules', 'close_topic', 'search_unread',
                         'adopt_exhausted', 'take_unsignalled', 'take_unsettled', 'note_settled', 'retire_workflows'))) f
     loop
         execute statement;

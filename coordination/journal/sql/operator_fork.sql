@@ -25,24 +25,26 @@ begin
 end
 $$;
 
--- has_unfinished_fork returns whether a fork of a workflow, or a fork of that fork and so on, was
--- made at p_since_ms or later and has not ended.
-create or replace function workflow_coordination.has_unfinished_fork(p_workflow text, p_since_ms bigint) returns boolean
+drop function if exists workflow_coordination.has_unfinished_fork(text, bigint);
+
+-- unfinished_forks returns the forks of a workflow, the forks of those and so on, that were made at
+-- p_since_ms or later and have not ended.
+create or replace function workflow_coordination.unfinished_forks(p_workflow text, p_since_ms bigint) returns setof text
 language plpgsql stable set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 begin
-    return exists (
-        with recursive fork (id, status, created_at) as (
-            select w.workflow_uuid, w.status, w.created_at from dbos.workflow_status w where w.forked_from = p_workflow
-            union
-            select k.* from fork f, lateral (select w.workflow_uuid, w.status, w.created_at from dbos.workflow_status w where w.forked_from = f.id offset 0) k
-        )
-        select from fork f where f.status not in ('SUCCESS', 'ERROR', 'CANCELLED') and f.created_at >= p_since_ms);
+    return query
+    with recursive fork (id, status, created_at) as (
+        select w.workflow_uuid, w.status, w.created_at from dbos.workflow_status w where w.forked_from = p_workflow
+        union
+        select k.* from fork f, lateral (select w.workflow_uuid, w.status, w.created_at from dbos.workflow_status w where w.forked_from = f.id offset 0) k
+    )
+    select f.id from fork f where f.status not in ('SUCCESS', 'ERROR', 'CANCELLED') and f.created_at >= p_since_ms;
 end
 $$;
 
 -- copy_messages gives a fork the messages of its original. Those that the original received at
 -- p_step or later are unread again. The keys of Kesita's messages are copied too, so that a sender
--- who repeats one to the fork does not deliver it twice.
+-- who repeats one to the fork does not deliver it twice. Topics that earlier steps closed stay closed.
 create or replace function workflow_coordination.copy_messages(p_original text, p_fork text, p_step integer) returns void
 language plpgsql set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 begin
@@ -59,6 +61,8 @@ begin
         select m.step from workflow_coordination.message m where m.workflow_id = p_fork and m.step >= p_step));
     insert into workflow_coordination.message_key (workflow_id, topic, digest)
     select p_fork, k.topic, k.digest from workflow_coordination.message_key k where k.workflow_id = p_original on conflict do nothing;
+    insert into workflow_coordination.closed_topic (workflow_id, topic, step)
+    select p_fork, c.topic, c.step from workflow_coordination.closed_topic c where c.workflow_id = p_original and c.step < p_step on conflict do nothing;
 end
 $$;
 
@@ -106,7 +110,7 @@ begin
     deadline := case when p_deadline_ms > 0 then now_ms + p_deadline_ms when timeout is null then original.workflow_deadline_epoch_ms end;
     -- Setting the status, although it stays the same, announces the work.
     update dbos.workflow_status w
-       set status = 'ENQUEUED', queue_name = p_queue, priority = original.priority, updated_at = now_ms,
+       set status = 'ENQUEUED', queue_name = p_queue, updated_at = now_ms, priority = original.priority & ~(1 << 31), -- see run_admission.sql
            queue_partition_key = coalesce(original.queue_partition_key, (select '-' from dbos.queues q where q.name = p_queue and q.partition_queue)),
            workflow_timeout_ms = timeout, workflow_deadline_epoch_ms = deadline
      where w.workflow_uuid = p_fork;

@@ -42,6 +42,11 @@ select e.application_version as version,
 -- name: queue_exists
 select $1 = '_dbos_internal_queue' or exists (select from dbos.queues q where q.name = $1)
 
+-- name: ambiguous_message
+-- For a fork of $1 at the step $2.
+select workflow_coordination.ambiguous_message($1, array(
+           select o.function_id from dbos.operation_outputs o where o.workflow_uuid = $1 and o.function_id >= $2))
+
 -- name: release
 select workflow_coordination.operator_release_fork($1, $2, $3, $4, $5)
 

@@ -31,6 +31,13 @@ select workflow_coordination.operator_retry_failed($1)
 select coalesce(array_agg(id) filter (where workflow_coordination.is_overdue(id) and not called_off), '{}'), coalesce(array_agg(id) filter (where called_off), '{}')
   from unnest($1::text[]) id, workflow_coordination.is_called_off(id) called_off
 
+-- name: retry_doubts
+select coalesce(array_agg(id) filter (where (workflow_coordination.failed_step(id, workflow_coordination.workflow_error(id))).number is null
+                                        and exists (select from dbos.operation_outputs o where o.workflow_uuid = id offset 0)), '{}'),
+       coalesce(array_agg(id) filter (where workflow_coordination.ambiguous_message(id, array(
+                                          select f.step from workflow_coordination.forgotten_by_retry(id) f where f.succeeded)) is not null), '{}')
+  from unnest($1::text[]) id
+
 -- name: overdue
 select workflow_coordination.is_overdue($1)
 

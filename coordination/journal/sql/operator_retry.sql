@@ -42,20 +42,20 @@ end
 $$;
 
 -- forgotten_by_retry returns the checkpoints that a retry deletes: that of the failed step, and all
--- later ones, because they were written in reaction to the failure. The failed step is the one that
--- the worker recorded, or else the last step if that failed.
+-- later ones, because they were written in reaction to the failure. There are none if failed_step
+-- finds no such step.
 --
 -- If all these steps have the same name, they are a loop that continued after the failure, and the
 -- successful ones are kept.
 create or replace function workflow_coordination.forgotten_by_retry(p_workflow text) returns table (step integer, succeeded boolean)
 language plpgsql stable set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
+declare
+    failed constant integer := (workflow_coordination.failed_step(p_workflow, workflow_coordination.workflow_error(p_workflow))).number;
 begin
     return query
-    with recorded as materialized (
-        select o.function_id as number, o.function_name as name, coalesce(o.error, '') = '' as good from dbos.operation_outputs o where o.workflow_uuid = p_workflow
-    ), rest as (
-        select * from recorded where number >= coalesce((select f.step_number from workflow_coordination.failure f where f.workflow_id = p_workflow),
-                                                        (select max(number) from recorded having max(number) filter (where not good) = max(number)))
+    with rest as materialized (
+        select o.function_id as number, o.function_name as name, coalesce(o.error, '') = '' as good from dbos.operation_outputs o
+         where o.workflow_uuid = p_workflow and o.function_id >= failed
     )
     select number, good from rest where not good or (select count(distinct name) from rest) > 1;
 end
@@ -70,11 +70,39 @@ begin
 end
 $$;
 
--- return_sdk_message makes the message that dbos.Recv took in a step the next to be received.
+-- sdk_topics returns the topics from which dbos.Recv may have taken its message in a step.
 --
--- DBOS 1.4 does not record which step took a message. There, the step's result identifies it, and
--- of equal messages the latest counts.
-create or replace function workflow_coordination.return_sdk_message(p_workflow text, p_step integer, p_result text) returns void
+-- DBOS 1.4 does not record which step took a message, but it takes the message in the transaction of
+-- the checkpoint. If the rows have been copied since, by a fork or a restore, only their content is left.
+create or replace function workflow_coordination.sdk_topics(p_workflow text, p_step integer) returns text[]
+language plpgsql stable set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
+begin
+    return (select coalesce(array_agg(distinct m.topic) filter (where coalesce(taken.step = p_step, m.xmin = o.xmin)), array_agg(distinct m.topic))
+              from dbos.operation_outputs o, dbos.notifications m, lateral (select (to_jsonb(m) ->> 'consumed_by_function_id')::integer) taken (step)
+             where (o.workflow_uuid, o.function_id) = (p_workflow, p_step)
+               and m.destination_uuid = p_workflow and m.consumed and coalesce(taken.step = p_step, m.message = o.output));
+end
+$$;
+
+-- ambiguous_message returns the first of p_steps whose message cannot be told from an equal one on
+-- another topic, or null. If the wrong one became unread, it would be used twice. There is no doubt
+-- if p_steps have received all the equal messages.
+create or replace function workflow_coordination.ambiguous_message(p_workflow text, p_steps integer[]) returns integer
+language plpgsql stable set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
+begin
+    return (select min(r.function_id) from (
+                select o.function_id, o.output, count(*) over (partition by o.output) as returned from dbos.operation_outputs o
+                 where o.workflow_uuid = p_workflow and o.function_id = any (p_steps) and o.function_name = 'DBOS.recv') r
+             where r.returned < (select count(*) from dbos.notifications m where m.destination_uuid = p_workflow and m.consumed and m.message = r.output)
+               and cardinality(workflow_coordination.sdk_topics(p_workflow, r.function_id)) > 1);
+end
+$$;
+
+drop function if exists workflow_coordination.return_sdk_message(text, integer, text);
+
+-- return_sdk_message makes the message that dbos.Recv took in a step the next to be received. Of
+-- equal messages, the latest on one of p_topics counts.
+create or replace function workflow_coordination.return_sdk_message(p_workflow text, p_step integer, p_result text, p_topics text[]) returns void
 language plpgsql set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 begin
     update dbos.notifications n
@@ -82,7 +110,7 @@ begin
      where n.message_uuid = (
         select m.message_uuid from dbos.notifications m, lateral (select (to_jsonb(m) ->> 'consumed_by_function_id')::integer) taken (step)
          where m.destination_uuid = p_workflow and m.consumed and coalesce(taken.step = p_step, m.message = p_result)
-         order by taken.step is null, m.created_at_epoch_ms desc limit 1);
+         order by taken.step is null, m.topic = any (p_topics) desc nulls last, m.created_at_epoch_ms desc limit 1);
 end
 $$;
 
@@ -121,7 +149,7 @@ begin
                order by 1 desc, 2 desc
     loop
         if one.message_id is null then
-            perform workflow_coordination.return_sdk_message(p_receiver, one.step, one.body);
+            perform workflow_coordination.return_sdk_message(p_receiver, one.step, one.body, workflow_coordination.sdk_topics(p_workflow, one.step));
         else
             perform workflow_coordination.return_own_message(p_receiver, one.topic, one.message_id, one.body);
         end if;
@@ -136,7 +164,7 @@ $$;
 --
 -- A workflow that was cancelled after it had failed, directly or through an ancestor, is cancelled
 -- instead. One whose deadline has passed is skipped, because it would be cancelled at once and lose
--- its error.
+-- its error. So is one that could use a message twice; see ambiguous_message.
 -- Locks: the workflows' rows, in the order of their IDs.
 create or replace function workflow_coordination.operator_retry_failed(p_ids text[]) returns text[]
 language plpgsql set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
@@ -151,12 +179,13 @@ begin
                          where workflow_uuid = i.id offset 0 for no key update) w
          where w.status = 'ERROR' and i.id <> '' and i.id not like 'kesita-probe-%' and not workflow_coordination.is_overdue(i.id)
     loop
+        select array_agg(f.step) as steps, array_agg(f.step) filter (where f.succeeded) as good into forgotten from workflow_coordination.forgotten_by_retry(one.id) f;
+        continue when workflow_coordination.ambiguous_message(one.id, forgotten.good) is not null;
         perform workflow_coordination.move_work(array[one.id], 'operator', 'retried', null, one.used);
         if workflow_coordination.is_called_off(one.id) then
             perform workflow_coordination.note_change(cardinality(workflow_coordination.cancel_workflows(array[one.id])));
             continue;
         end if;
-        select array_agg(f.step) as steps, array_agg(f.step) filter (where f.succeeded) as good into forgotten from workflow_coordination.forgotten_by_retry(one.id) f;
         perform workflow_coordination.return_messages(one.id, one.id, forgotten.good);
         perform workflow_coordination.forget_steps(one.id, coalesce(forgotten.steps, '{}'));
         delete from dbos.streams s where s.workflow_uuid = one.id and s.function_id = any (forgotten.steps) and s.value = '__DBOS_STREAM_CLOSED__';

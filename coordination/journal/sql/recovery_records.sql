@@ -46,6 +46,8 @@ language plpgsql set search_path = pg_catalog, pg_temp set enable_seqscan = off 
 begin
     delete from dbos.operation_outputs o where o.workflow_uuid = p_workflow and (p_steps is null or o.function_id = any (p_steps));
     delete from dbos.workflow_events_history h where h.workflow_uuid = p_workflow and (p_steps is null or h.function_id = any (p_steps));
+    delete from workflow_coordination.closed_topic c where c.workflow_id = p_workflow and (p_steps is null or c.step = any (p_steps));
+    delete from workflow_coordination.shared_child s where s.workflow_id = p_workflow and p_steps is null;
     perform workflow_coordination.forget_transactions(array[p_workflow], p_steps);
 end
 $$;
@@ -70,6 +72,10 @@ begin
     perform workflow_coordination.forget_transactions(p_workflows, null);
     delete from workflow_coordination.message m where m.workflow_id = any (p_workflows);
     delete from workflow_coordination.message_key k where k.workflow_id = any (p_workflows);
+    delete from workflow_coordination.closed_topic c where c.workflow_id = any (p_workflows);
+    delete from workflow_coordination.shared_child s where s.workflow_id = any (p_workflows);
+    delete from workflow_coordination.shared_child s where s.child_id = any (p_workflows);
+    delete from workflow_coordination.open_workflow o where o.workflow_id = any (p_workflows);
     delete from workflow_coordination.wait a where a.workflow_id = any (p_workflows);
     -- A deadline may be centuries away. Workers delete the other notices within moments.
     delete from workflow_coordination.notice n where (n.due, n.notice_id) in (

@@ -9,9 +9,8 @@
 --
 --   - unfinished ones, including those that are set aside;
 --   - cancelled ones that are not settled yet;
---   - those with an unfinished parent or child. A parent that has continued with a new history
---     since the child ended does not count, because it may never end;
---   - those with an unfinished fork, and the children that the fork may share.
+--   - those with an unfinished child or fork;
+--   - those that an unfinished workflow needs; see needed_by.
 --
 -- Locks: the caller's lease FOR KEY SHARE, then the deleted rows FOR UPDATE SKIP LOCKED.
 create or replace function workflow_coordination.retire_workflows(
@@ -42,14 +41,10 @@ begin
            and (w.application_name = own.application_name or w.application_name is null)
            and not (w.status = 'CANCELLED' and exists (select from workflow_coordination.set_aside q
                                                         where q.workflow_id = l.id and q.settled_at is null and q.returned_at is null))
-           and (not exists (select from dbos.workflow_status p where p.workflow_uuid = w.parent_workflow_id
-                               and p.status not in ('SUCCESS', 'ERROR', 'CANCELLED'))
-                or (select o.function_name = 'kesita.continued' and o.completed_at_epoch_ms > w.completed_at from dbos.operation_outputs o
-                     where o.workflow_uuid = w.parent_workflow_id and o.function_id = 0))
            and not exists (select from dbos.workflow_status c where c.parent_workflow_id = l.id
                               and c.status not in ('SUCCESS', 'ERROR', 'CANCELLED'))
-           and case when w.was_forked_from then not workflow_coordination.has_unfinished_fork(l.id, 0) else true end
-           and case when w.parent_workflow_id is null then true else not workflow_coordination.has_unfinished_fork(w.parent_workflow_id, w.created_at) end
+           and case when w.was_forked_from then not exists (select from workflow_coordination.unfinished_forks(l.id, 0)) else true end
+           and case when w.parent_workflow_id is null then true else not exists (select from workflow_coordination.needed_by(l.id)) end
            for update of w skip locked
     )
     select (select count(*) from looked_at), (select array_agg(f.id) from finished f),
@@ -58,7 +53,11 @@ begin
     if examined < p_limit then
         next_ms := null; next_id := null;
     end if;
-    deleted := workflow_coordination.delete_workflows(ids);
+    -- Any workflow may be shared, and no other can begin to share it now that its row is locked.
+    deleted := workflow_coordination.delete_workflows(array(
+        select i.id from unnest(ids) i (id)
+         where case when exists (select from workflow_coordination.shared_child s where s.child_id = i.id offset 0)
+                    then not exists (select from workflow_coordination.needed_by(i.id)) else true end));
     -- Once per round, delete the claim counters that are no longer used. A claim in progress keeps
     -- its row, and a later claim creates the row again.
     if next_ms is null then -- once a round; a claim under way keeps its row, and one that comes makes it again

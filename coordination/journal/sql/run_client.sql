@@ -66,9 +66,13 @@ begin
      where not exists (select from dbos.workflow_status w where w.workflow_uuid = p_id)
     on conflict (workflow_uuid) do nothing;
     if not found then
-        return (select nullif(w.name = p_name and (p_parent is null or w.parent_workflow_id = p_parent
-                                                   or workflow_coordination.same_origin(w.parent_workflow_id, p_parent)), false)
-                  from dbos.workflow_status w where w.workflow_uuid = p_id);
+        if (select w.name = p_name and (p_parent is null or w.parent_workflow_id = p_parent or workflow_coordination.same_origin(w.parent_workflow_id, p_parent))
+              from dbos.workflow_status w where w.workflow_uuid = p_id) is not true then
+            return null;
+        elsif p_parent is not null then
+            perform workflow_coordination.share_child(p_parent, p_id);
+        end if;
+        return true;
     end if;
     insert into dbos.workflow_input (workflow_uuid, inputs) values (p_id, workflow_coordination.encoded(p_input))
     on conflict (workflow_uuid) do update set inputs = excluded.inputs;
@@ -110,11 +114,11 @@ end
 $$;
 
 -- send_message stores a message for a workflow. It returns '' on success, and otherwise refused,
--- unknown or ended.
+-- unknown or ended. Its commit fails if the receiver ends in the meantime; see run_unread.sql.
 create or replace function workflow_coordination.send_message(p_workflow text, p_topic text, p_body json) returns text
 language plpgsql security definer set search_path = pg_catalog, pg_temp set lock_timeout = '5s' as $$
 declare
-    why text := case when workflow_coordination.acceptable(array[p_topic], p_body) then workflow_coordination.unreachable(p_workflow) else 'refused' end;
+    why text := case when workflow_coordination.acceptable(array[p_topic], p_body) then workflow_coordination.undeliverable(p_workflow, p_topic) else 'refused' end;
 begin
     if why is null then
         insert into workflow_coordination.message (workflow_id, topic, body) values (p_workflow, p_topic, workflow_coordination.encoded(p_body));
@@ -132,7 +136,7 @@ language plpgsql security definer set search_path = pg_catalog, pg_temp set lock
 set enable_seqscan = off set jit = off as $$
 declare
     why text := case when workflow_coordination.acceptable(array[p_topic], p_body) and octet_length(p_key) between 1 and 500
-                     then workflow_coordination.unreachable(p_workflow) else 'refused' end;
+                     then workflow_coordination.undeliverable(p_workflow, p_topic) else 'refused' end;
     key_digest constant bytea := sha256(convert_to(p_key, 'UTF8'));
 begin
     if why is null then
@@ -194,6 +198,21 @@ begin
     else
         return query select * from workflow_coordination.answer('child', p_workflow, '');
     end if;
+end
+$$;
+
+-- read_outcome is read_result for clients that are not written in Go. It returns the result as JSON
+-- and the error as text. The result of a workflow with a custom serializer is null.
+create or replace function workflow_coordination.read_outcome(p_workflow text) returns table (status text, value json, error text)
+language plpgsql stable security definer set search_path = pg_catalog, pg_temp set lock_timeout = '5s' as $$
+declare
+    form constant text := (select coalesce(nullif(w.serialization, ''), 'DBOS_JSON') from dbos.workflow_status w where w.workflow_uuid = p_workflow);
+begin
+    return query
+    select r.status, case when r.status <> 'SUCCESS' then null when r.value in ('', '__DBOS_NIL') then 'null' when form = 'portable_json' then r.value
+                          when form = 'DBOS_JSON' then convert_from(decode(r.value, 'base64'), 'UTF8') end::json,
+           case when r.status = 'ERROR' then workflow_coordination.error_text(r.error) end
+      from workflow_coordination.read_result(p_workflow) r;
 end
 $$;
 

@@ -7,16 +7,19 @@ select a.application_name from workflow_coordination.application a where not exi
 -- name: overdue
 select workflow_coordination.cancel_workflows(array(select workflow_uuid from dbos.workflow_status where workflow_deadline_epoch_ms <= $1))
 
--- name: claim
+-- name: ready
 -- Workflows run one at a time here, so one that is still pending has crashed and is claimed again.
-update dbos.workflow_status w set status = 'PENDING', executor_id = $2, recovery_attempts = recovery_attempts + 1
- where workflow_uuid = (select workflow_uuid from dbos.workflow_status
-                         where status in ('ENQUEUED', 'PENDING') or status = 'DELAYED' and delay_until_epoch_ms <= $1
-                         order by priority, workflow_uuid collate "C" limit 1)
-returning workflow_uuid, name, (select decode(i.inputs, 'base64') from dbos.workflow_input i where i.workflow_uuid = w.workflow_uuid)
+select workflow_uuid as id, name, queue_name as queue, coalesce(queue_partition_key, '') as partition from dbos.workflow_status
+ where status in ('ENQUEUED', 'PENDING') or status = 'DELAYED' and delay_until_epoch_ms <= $1
+ order by priority, workflow_uuid collate "C"
+
+-- name: claim
+update dbos.workflow_status w set status = 'PENDING', executor_id = $2, recovery_attempts = recovery_attempts + 1 where workflow_uuid = $1
+returning (select decode(i.inputs, 'base64') from dbos.workflow_input i where i.workflow_uuid = w.workflow_uuid)
 
 -- name: next
-select to_timestamp(min(delay_until_epoch_ms) / 1000.0) from dbos.workflow_status where status = 'DELAYED'
+select to_timestamp(min(case when status = 'DELAYED' and delay_until_epoch_ms > $1 then delay_until_epoch_ms else workflow_deadline_epoch_ms end) / 1000.0)
+  from dbos.workflow_status where status in ('ENQUEUED', 'DELAYED')
 
 -- name: finish
 with ended as (

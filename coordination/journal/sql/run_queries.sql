@@ -17,6 +17,11 @@ select case when not exists (select from workflow_coordination.application a whe
             else coalesce(case workflow_coordination.submit_workflow($1, $2, $3, $4, $5, $6, $7::jsonb || '{"quiet": true}')
                           when true then '' when false then 'refused' end, 'in_use') end
 
+-- name: submit_or_replace
+-- There is no row if the database belongs to another application.
+select s.outcome, s.id from (select application_name from workflow_coordination.application where application_name = $1 offset 0) a,
+       workflow_coordination.submit_or_replace(a.application_name, $2, $3, $4, $5, $6, $7, $8) s
+
 -- name: start
 -- The caller has validated everything else, so a refusal means that the ID is in use.
 select case when workflow_coordination.start_workflow($1, $2, $3, $4, $5, $6, $7, $8) then '' else 'in_use' end
@@ -26,6 +31,12 @@ select workflow_coordination.send_message($1, $2, $3)
 
 -- name: send_with_key
 select workflow_coordination.send_message_once($1, $2, $3, $4)
+
+-- name: close_topic
+select workflow_coordination.close_topic($1, $2, $3, $4)
+
+-- name: search_unread
+select workflow as workflow_id, name, messages, topics from workflow_coordination.search_unread($1, $2)
 
 -- name: cancel_at_commit
 select workflow_coordination.cancel_workflow($1)
@@ -65,7 +76,7 @@ select workflow, '' from workflow_coordination.finish_workflows($1, $2, $3, $4) 
 select workflow, '' from workflow_coordination.record_steps($1, $2, $3, $4, $5, $6, $7, $8) workflow
 
 -- name: continue
-select workflow_coordination.continue_workflow($1, $2, $3, $4, $5, $6)
+select workflow_coordination.continue_workflow($1, $2, $3, $4, $5, $6, $7)
 
 -- name: limit_lock_wait
 -- Sets lock_timeout for this transaction, in milliseconds.

@@ -107,7 +107,8 @@ drop function if exists workflow_coordination.limit_queues(uuid, jsonb, float8);
 -- the rank of its first start, so an old replica does not become the newest by restarting. Workers
 -- that are kept for earlier work come last, because after a rollback theirs is the newest.
 --
--- A value of p_limits is {"global": 8, "worker": 2}, or one number for both limits.
+-- A value of p_limits is {"global": 8, "worker": 2}, or one number for both limits. It may also have
+-- the keys "rate", "period" and "open"; see limit_starts.
 --
 -- It also promotes the current version. Workers of every release call this function at launch and
 -- then periodically, so the promotion also works after a rollback to an older release.
@@ -117,6 +118,7 @@ returns void
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
     due record;
+    launches boolean;
 begin
     insert into workflow_coordination.queue_limit (executor_id, configuration, rank)
     select p_executor, own, (select coalesce(min(l.rank) filter (where l.configuration = own), max(l.rank) + 1, 1) from workflow_coordination.queue_limit l)
@@ -125,7 +127,12 @@ begin
                                                 'release', array[e.application_version, e.build_version, e.build_revision])) own
      where e.executor_id = p_executor and (e.worker_login = session_user or e.any_login)
        and not exists (select from workflow_coordination.queue_limit l where l.executor_id = p_executor);
-    if found or exists (select from dbos.queues q where q.partition_queue)
+    launches := found;
+    if launches or exists (select from dbos.queues q where coalesce(q.rate_limit_max, q.partition_rate_limit_max) is not null)
+       or (select l.configuration @? '$.limits.* ? (@.rate > 0 || @.open > 0)' from workflow_coordination.queue_limit l where l.executor_id = p_executor) then
+        perform workflow_coordination.limit_starts();
+    end if;
+    if launches or exists (select from dbos.queues q where q.partition_queue)
        or (select l.configuration ? 'partitions' from workflow_coordination.queue_limit l where l.executor_id = p_executor) then
         perform workflow_coordination.partition_queues();
     end if;

@@ -113,9 +113,12 @@ $$;
 --
 -- It returns '' on success, also if an earlier call has already committed the same checkpoint. It
 -- returns 'taken' if the executor does not have the workflow's claim.
+--
+-- With p_current, the workflow gets the current version, unless that has workers and none of them
+-- has registered the workflow's name.
 -- Locks: the caller's lease, then the workflow's row.
 create or replace function workflow_coordination.continue_workflow(p_executor text, p_application text, p_workflow text, p_input text,
-    p_name text, p_output text) returns text
+    p_name text, p_output text, p_current boolean) returns text
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 begin
     if exists (select from dbos.operation_outputs o
@@ -137,6 +140,19 @@ begin
     perform workflow_coordination.suspend_workflow(p_executor, p_workflow, 0, '', '', '', '', null);
     update dbos.workflow_status w set status = 'ENQUEUED', delay_until_epoch_ms = null, recovery_attempts = 0, serialization = 'DBOS_JSON'
      where w.workflow_uuid = p_workflow;
+    if p_current then
+        update dbos.workflow_status w set application_version = v from workflow_coordination.current_version() v
+         where w.workflow_uuid = p_workflow and v is not null
+           and (select bool_or(w.name = any (e.workflows)) from workflow_coordination.serving_workers() s
+                  join workflow_coordination.executor e using (executor_id) where s.version = v) is not false;
+    end if;
     return '';
 end
+$$;
+
+-- Only workers from before schema version 9 call this form.
+create or replace function workflow_coordination.continue_workflow(p_executor text, p_application text, p_workflow text, p_input text,
+    p_name text, p_output text) returns text
+language sql security definer set search_path = pg_catalog, pg_temp as $$
+    select workflow_coordination.continue_workflow(p_executor, p_application, p_workflow, p_input, p_name, p_output, false)
 $$;

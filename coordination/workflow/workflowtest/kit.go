@@ -12,13 +12,15 @@
 //
 // # Differences from a worker
 //
-// Workflows run one at a time, ordered by priority and then by ID. The kit ignores concurrency
-// limits and partitions, so it cannot find races between workflows. It has no quarantine: whatever
-// would make a worker exit, such as a panic, fails the test instead. Calls of the DBOS SDK, such as
+// Workflows run one at a time, ordered by priority and then by ID. The kit ignores limits on
+// running workflows, so it cannot find races between workflows; but see [WithRate] and
+// [WithOpenPerPartition]. It has one version, which is the code that was registered last. It has no
+// quarantine: whatever would make a worker exit, such as a panic, fails the test instead. Calls of the DBOS SDK, such as
 // dbos.Sleep, return an error that names their replacement.
 package workflowtest
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -50,6 +52,9 @@ type Kit struct {
 	// queues is sorted; see Queues.
 	queues         []string
 	allQueuesKnown bool
+	admission      admission
+	// submissions counts the calls of SubmitOrReplace, for the IDs that it generates.
+	submissions int
 	// These maps are keyed by step name.
 	scripts map[string][]any
 	crashes map[string][]crash
@@ -61,10 +66,10 @@ type Kit struct {
 // store is a journal, together with the operations that the SDK and a client would perform on it.
 type store interface {
 	journal.Store
-	// Claim cancels the workflows that are past their deadline, and returns one that can run. If
-	// there is none, it returns the time at which the next one can, or the zero time if none ever
-	// will.
-	Claim(ctx context.Context, now time.Time) (*journal.Work, time.Time, error)
+	// ClaimIf cancels the workflows that are past their deadline, and returns the first that can run
+	// and that admit accepts. If there is none, it returns the time at which the next timer or
+	// deadline is due, or the zero time if none is.
+	ClaimIf(ctx context.Context, now time.Time, admit func(journal.Work) bool) (*journal.Work, time.Time, error)
 	Finish(ctx context.Context, id string, outcome journal.Record) error
 	Result(ctx context.Context, id string) (*journal.Answer, error)
 	Events(ctx context.Context, id string) (map[string]json.RawMessage, error)
@@ -106,6 +111,7 @@ func New(t testing.TB, options ...Option) *Kit {
 	k := &Kit{
 		t: t, store: newMemory(), now: time.Date(2030, time.January, 7, 12, 0, 0, 0, time.UTC),
 		scripts: map[string][]any{}, crashes: map[string][]crash{}, tries: map[string]int{},
+		admission: newAdmission(),
 	}
 	for _, option := range options {
 		option(k)
@@ -144,6 +150,28 @@ func (k *Kit) Submit(r workflow.Request) {
 	k.t.Helper()
 	k.noteQueue(r.Queue)
 	k.apply(func(tx journal.Tx) error { return tx.Start(k.t.Context(), journal.Request(r), k.now, "") })
+}
+
+// SubmitOrReplace submits or replaces a workflow as [workflow.Client.SubmitOrReplace] does, and is
+// otherwise like [Kit.Submit]. The kit runs a workflow as soon as it can, so only one with a Delay, or
+// one that a limit holds back, can be replaced.
+func (k *Kit) SubmitOrReplace(key string, r workflow.Request) (s workflow.Submission) {
+	k.t.Helper()
+	k.noteQueue(r.Queue)
+	k.submissions++
+	r.ID = cmp.Or(r.ID, fmt.Sprintf("submission-%06d", k.submissions))
+	var err error
+	switch store := k.store.(type) {
+	case *memory:
+		s, err = store.submitOrReplace(k.t.Context(), key, journal.Request(r), k.now)
+	case journal.Manual:
+		var outcome string
+		s.ID, outcome, err = journal.SubmitOrReplace(k.t.Context(), store.Pool, store.Application, store.Version, key, journal.Request(r), k.now)
+		s.Outcome = workflow.Outcome(outcome)
+	}
+	k.must(err)
+	k.work()
+	return s
 }
 
 // Send sends a message as [workflow.Client.Send] does, and runs the workflows that can then
@@ -205,10 +233,11 @@ func (k *Kit) work() time.Time {
 	for {
 		tick, err := k.host.Tick(k.t.Context(), k.now)
 		k.must(err)
-		w, due, err := k.store.Claim(k.t.Context(), k.now)
+		k.admission.next = time.Time{}
+		w, due, err := k.store.ClaimIf(k.t.Context(), k.now, k.admit)
 		k.must(err)
 		if w == nil {
-			return earlier(tick, due)
+			return earlier(earlier(tick, due), k.admission.next)
 		}
 		if outcome, steps := k.run(w, k.try); outcome != nil {
 			if !errors.Is(outcome.Err, workflow.ErrLimit) { // the step that a full history refused has no checkpoint to replay

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/coordination/workflow"
 )
 
 // memory is an in-memory store, and also serves as its own transaction. This package's tests run
@@ -39,6 +40,9 @@ type row struct {
 	events   map[string]json.RawMessage
 	waits    *journal.Wait
 	end      *journal.Answer
+	// key is that of SubmitOrReplace, until the workflow begins.
+	key    string
+	closed map[string]bool
 }
 
 func newMemory() *memory {
@@ -100,7 +104,14 @@ func (m *memory) Suspend(_ context.Context, id string, w journal.Wait) error {
 }
 
 func (m *memory) Continue(_ context.Context, id string, input json.RawMessage, first journal.Record) error {
-	return m.write(id, func(r *row) { r.Input, r.past = input, journal.Past{Steps: map[int]journal.Record{0: first}} })
+	return m.write(id, func(r *row) {
+		r.Input, r.past = input, journal.Past{Steps: map[int]journal.Record{0: first}}
+		clear(r.closed)
+	})
+}
+
+func (m *memory) CloseTopic(_ context.Context, w journal.Wait) (closed bool, _ error) {
+	return true, m.write(w.Subject, func(r *row) { r.closed[w.Topic] = true }) // no message can have arrived since Take
 }
 
 func (m *memory) answer(w journal.Wait) *journal.Answer {
@@ -138,15 +149,36 @@ func (m *memory) Start(_ context.Context, request journal.Request, now time.Time
 		return nil
 	}
 	r := &row{
-		Work:   journal.Work{ID: request.ID, Name: request.Workflow, Input: input},
+		Work:   journal.Work{ID: request.ID, Name: request.Workflow, Queue: request.Queue, Partition: request.Partition, Input: input},
 		parent: parent, priority: request.Priority, deadline: request.Deadline, waits: &journal.Wait{Until: now.Add(request.Delay)},
 		past: journal.Past{Steps: map[int]journal.Record{}}, messages: map[string][]json.RawMessage{}, events: map[string]json.RawMessage{},
+		closed: map[string]bool{},
 	}
 	if parent != "" {
 		r.deadline = earlier(r.deadline, m.rows[parent].deadline)
 	}
 	m.atCommit(func() { m.rows[r.ID] = r })
 	return nil
+}
+
+func (m *memory) submitOrReplace(ctx context.Context, key string, request journal.Request, now time.Time) (workflow.Submission, error) {
+	input, err := request.EncodeWithKey(key)
+	if err != nil {
+		return workflow.Submission{}, err
+	}
+	there := m.rows[request.ID]
+	for _, r := range m.rows {
+		if r.key == key && r.Queue == request.Queue && r.Name == request.Workflow && r.end == nil && (there == nil || there == r) {
+			r.Input, r.Partition, r.priority, r.deadline = input, request.Partition, request.Priority, request.Deadline
+			r.waits = &journal.Wait{Until: now.Add(request.Delay)}
+			return workflow.Submission{ID: r.ID, Outcome: workflow.Replaced}, nil
+		}
+	}
+	if err := m.Transact(ctx, func(tx journal.Tx) error { return tx.Start(ctx, request, now, "") }); err != nil || there != nil {
+		return workflow.Submission{ID: request.ID, Outcome: workflow.Duplicate}, err
+	}
+	m.rows[request.ID].key = key
+	return workflow.Submission{ID: request.ID, Outcome: workflow.Added}, nil
 }
 
 func (m *memory) Send(_ context.Context, id, topic string, message any) error {
@@ -158,7 +190,7 @@ func (m *memory) Send(_ context.Context, id, topic string, message any) error {
 		return journal.ErrNotFound
 	case m.keys[sent]:
 		return nil
-	case m.rows[id].end != nil:
+	case m.rows[id].end != nil, m.rows[id].closed[topic]:
 		return journal.ErrEnded
 	default:
 		return m.write(id, func(r *row) {
@@ -209,7 +241,7 @@ func (m *memory) LatestTick(_ context.Context, schedule, name string, tick time.
 	return id, unfinished, nil
 }
 
-func (m *memory) Claim(_ context.Context, now time.Time) (_ *journal.Work, next time.Time, _ error) {
+func (m *memory) ClaimIf(_ context.Context, now time.Time, admit func(journal.Work) bool) (_ *journal.Work, next time.Time, _ error) {
 	passed := func(t time.Time) bool { return !t.IsZero() && !t.After(now) }
 	for _, r := range m.rows {
 		if r.end == nil && passed(r.deadline) {
@@ -226,12 +258,15 @@ func (m *memory) Claim(_ context.Context, now time.Time) (_ *journal.Work, next 
 			next = earlier(next, earlier(r.waits.Until, r.deadline))
 		}
 	}
-	if len(ready) == 0 {
-		return nil, next, nil
+	slices.SortFunc(ready, func(a, b *row) int { return cmp.Or(cmp.Compare(a.priority, b.priority), cmp.Compare(a.ID, b.ID)) })
+	for _, r := range ready {
+		if admit(r.Work) {
+			r.waits, r.key = nil, ""
+			return &r.Work, next, nil
+		}
+		next = earlier(next, r.deadline)
 	}
-	r := slices.MinFunc(ready, func(a, b *row) int { return cmp.Or(cmp.Compare(a.priority, b.priority), cmp.Compare(a.ID, b.ID)) })
-	r.waits = nil
-	return &r.Work, next, nil
+	return nil, next, nil
 }
 
 func (m *memory) Finish(_ context.Context, id string, outcome journal.Record) error {
