@@ -72,12 +72,19 @@ $$;
 
 -- sdk_topics returns the topics from which dbos.Recv may have taken its message in a step.
 --
--- DBOS 1.4 does not record which step took a message, but it takes the message in the transaction of
--- the checkpoint. If the rows have been copied since, by a fork or a restore, only their content is left.
+-- DBOS 1.4 does not record which step took a message. It takes it in a savepoint of the checkpoint's
+-- transaction, so the message's row is younger than this checkpoint and older than that of the next
+-- dbos.Recv. If the rows have been copied since, by a fork or a restore, all equal messages or none
+-- are in that range.
 create or replace function workflow_coordination.sdk_topics(p_workflow text, p_step integer) returns text[]
 language plpgsql stable set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
+declare
+    next_age constant integer := (select age(n.xmin) from dbos.operation_outputs n
+                                   where n.workflow_uuid = p_workflow and n.function_id > p_step and n.function_name = 'DBOS.recv' order by n.function_id limit 1);
 begin
-    return (select coalesce(array_agg(distinct m.topic) filter (where coalesce(taken.step = p_step, m.xmin = o.xmin)), array_agg(distinct m.topic))
+    return (select coalesce(array_agg(distinct m.topic) filter (
+                                where coalesce(taken.step = p_step, age(m.xmin) < age(o.xmin) and (age(m.xmin) > next_age) is not false)),
+                            array_agg(distinct m.topic))
               from dbos.operation_outputs o, dbos.notifications m, lateral (select (to_jsonb(m) ->> 'consumed_by_function_id')::integer) taken (step)
              where (o.workflow_uuid, o.function_id) = (p_workflow, p_step)
                and m.destination_uuid = p_workflow and m.consumed and coalesce(taken.step = p_step, m.message = o.output));
