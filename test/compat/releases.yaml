@@ -24,6 +24,25 @@
       coordination/event.MultixactMembers is new: *signal
       coordination/inspect.UnendableSession is new: &check Each check of doctor has a constant, and the console goes by it.
       coordination/inspect.MultixactMembers is new: *check
+      coordination/event.MessagesUnread is new: *signal
+      coordination/journal.Journal.SearchUnread is new: &tables Packages coordination, inspect and operator need it, and only package journal knows the tables of DBOS.
+      coordination/journal.Unread is new: *tables
+      coordination/journal.Unread.Messages is new: *tables
+      coordination/journal.Unread.Topics is new: *tables
+      coordination/journal.Situation.Unread is new: *tables
+      coordination/journal.QueueLimit.Open is new: *tables
+      coordination/journal.QueueLimit.Period is new: *tables
+      coordination/journal.QueueLimit.Starts is new: *tables
+      coordination/journal.QueueRoom.OpenLimit is new: *tables
+      coordination/journal.QueueRoom.OpenUsed is new: *tables
+      coordination/journal.Fork.Check is new: *tables
+      coordination/journal.Operator.RetryDoubts is new: *tables
+      coordination/journal.SubmitOrReplace is new: &kit Package workflow and its test kit reach the journal through it.
+      coordination/journal.Request.EncodeWithKey is new: *kit
+      coordination/journal.Wait.Closes is new: *kit
+      coordination/journal.Manual.ClaimIf is new: *kit
+      coordination/journal.Work.Partition is new: *kit
+      coordination/journal.Work.Queue is new: *kit
       coordination/timing.QuickSearch is new: Package dispatch needs it, and all durations are in package timing.
       coordination/timing.GuardRemoval is new: &duration Package migrate needs it, and all durations are in package timing.
       coordination/timing.LongestFreeze is new: *duration
