@@ -22,6 +22,8 @@ func TestOpen_RefusesValuesThatTheDatabaseCannotTake(t *testing.T) {
 		"which is reserved":                     func(c *coordination.Config) { c.Queues[0].Name = "kesita-probe-1" },
 		"concurrency must be at least 1":        func(c *coordination.Config) { c.Queues[0].Concurrency = 0 },
 		"concurrency is 2147483648 workflows":   func(c *coordination.Config) { c.Queues[0].Concurrency = math.MaxInt32 + 1 },
+		"open workflows of a partition must be": func(c *coordination.Config) { c.Queues[0].OpenPerPartition = -1 },
+		"rate must have at least 1 start":       func(c *coordination.Config) { c.Queues[0].Rate.Starts = 5 },
 		"partition is 2147483648 workflows":     func(c *coordination.Config) { c.Queues[0].PerPartition = math.MaxInt32 + 1 },
 		"build version is not valid UTF-8":      func(c *coordination.Config) { c.BuildVersion = "\xff" },
 		"build revision contains a NUL":         func(c *coordination.Config) { c.BuildRevision = "\x00" },

@@ -62,7 +62,10 @@ func TestAFailedWorkflowIsLoggedCountedExplainedAndContinuedAtItsStep(t *testing
 
 	repaired.Store(true)
 	const apologies = "steps that succeeded after the failed one, are not undone and may run again: 2\n"
-	require.Equal(t, answer{coordination.ExitUsage, "", apologies + "kesita: workflows retry: workflows that would be retried: 3; add --yes\n"}, s.kesita(t, "workflows", "retry", "--state", "failed"))
+	const noStep = "workflows in which no step failed, so that a retry repeats none and helps only if the code has changed: 1; " +
+		"to run a step again, use kesita workflows fork --step STEP own\n"
+	require.Equal(t, answer{coordination.ExitUsage, "", apologies + noStep + "kesita: workflows retry: workflows that would be retried: 3; add --yes\n"},
+		s.kesita(t, "workflows", "retry", "--state", "failed"))
 	require.Equal(t, answer{0, "retried  1 of 1\n", "workflows to be retried: 1\n"}, s.kesita(t, "workflows", "retry", "--yes", "a"))
 	require.Equal(t, "retried  2 of 2\n", s.kesita(t, "workflows", "retry", "--name", "shop.order", "--yes").stdout)
 	for _, id := range []string{"a", "b", "own"} {
