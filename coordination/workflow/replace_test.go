@@ -73,7 +73,9 @@ func TestSubmitOrReplace_RunsTheLastInputOfEachWorkflowWhileSubmittersRace(t *te
 			for i := range 40 {
 				input := fmt.Sprint(submitter, "-", i)
 				done, err := s.client.SubmitOrReplace(t.Context(), conn, "k", workflow.Request{Queue: queue, Workflow: "shop.order", Input: input})
-				assert.NoError(t, err)
+				if !assert.NoError(t, err) {
+					return
+				}
 				own[done.ID] = input
 				mu.Lock()
 				if done.Outcome == workflow.Added {

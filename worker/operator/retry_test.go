@@ -118,7 +118,7 @@ func TestForkAndRetry_UseNoMessageTwice(t *testing.T) {
 	for _, id := range []string{"paid", "restored"} {
 		start(id)
 		require.NoError(t, dbos.Send(s.sdk, id, true, "finance"))
-		time.Sleep(5 * time.Millisecond) // messages are ordered by their millisecond
+		s.d.Exec(t, s.d.AdminURL, `update dbos.notifications set created_at_epoch_ms = 1 where destination_uuid = $1`, id) // older than the manager's
 		require.NoError(t, dbos.Send(s.sdk, id, true, "manager"))
 		s.await("failed", id)
 	}
