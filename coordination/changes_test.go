@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -276,7 +277,17 @@ func managedChanges() []change {
 	naps := func(_ *plainApp, ctx dbos.Context) error { return workflow.Sleep(ctx, time.Millisecond) }
 	panics := func(*plainApp, dbos.Context) error { panic("secret") }
 	bill := managedStep("bill", sampleInvoice())
+	gathers := func(n int) func(*plainApp, dbos.Context) error {
+		return func(_ *plainApp, ctx dbos.Context) error {
+			gone := slices.Repeat([]workflow.Child[int]{{ID: "deleted"}}, n) // such a child counts as cancelled
+			_, ofAll := workflow.AwaitAll(ctx, gone)
+			_, ofFirst := workflow.AwaitFirst(ctx, gone)
+			return errors.Join(ofAll, ofFirst)
+		}
+	}
 	return []change{
+		{"own-children", of(gathers(2), receiveGo), of(gathers(2), receiveGo, b), "", "fits", "", false, 2},
+		{"own-more-children", of(gathers(2), receiveGo), of(gathers(3), receiveGo), "", "misfit", "another number of children", true, 2},
 		{"own-unchanged", of(a, naps, named("sdk"), bill, receiveGo), of(a, naps, named("sdk"), bill, receiveGo, b), "", "fits", "", false, 4},
 		{"own-renamed", of(a, receiveGo), of(added, receiveGo), "", "misfit", `step 0 is "a" in the journal and "added" in the code`, true, 1},
 		{"own-before-wait", of(a, receiveGo), of(a, added, receiveGo), "", "misfit", `step 1 is "receive go" in the journal`, true, 1},

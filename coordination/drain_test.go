@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/coordination"
@@ -162,14 +163,14 @@ func TestDrain_NeitherARetryNorAWaitInTheSDKHoldsItUp(t *testing.T) {
 			if in.ID == "waits" {
 				return dbos.Recv[string](ctx, "answer", time.Hour)
 			}
-			out, err := workflow.RunStep(ctx, "call", func(context.Context) (string, error) { return "", workflow.Transient(errors.New("busy")) })
+			out, err := workflow.RunStep(ctx, "call", func(context.Context) (string, error) { return "", pgconn.ErrConnClosed }) // its pause keeps the claim
 			sawError.Store(true)
 			return out, err
 		})
 	})
 	harness.Submit(t, d, orders, "shop.order", "retries", "waits")
 	o.Await(t, "1", `select count(*) from workflow_coordination.waiting_claim`)
-	harness.Await(t, "the step pauses", func() bool { return r.log.count(event.Workflow, event.StepRetried) == 1 })
+	harness.Await(t, "the step pauses", func() bool { return r.log.count(event.Workflow, event.Infrastructure) == 1 })
 
 	require.NoError(t, r.Drain(t.Context()))
 	require.Equal(t, "ENQUEUED", o.Status(t, "retries"))

@@ -71,7 +71,6 @@ func TestHeldWorkTakesNoPlaceOfItsQueue(t *testing.T) {
 func TestAWorkerThatEndsItselfBlamesTheCulpritAndNotItsNeighbour(t *testing.T) {
 	t.Parallel()
 	for name, step := range map[string]func(t *testing.T){
-		"APanic":             func(*testing.T) { panic("poison") },
 		"AStepOverItsBudget": func(t *testing.T) { <-t.Context().Done() },
 		"ARefusedCheckpoint": func(*testing.T) {},
 	} {

@@ -179,7 +179,8 @@ func (r *Runtime) openJournal(ctx context.Context, trace func(*pgx.ConnConfig)) 
 	r.reportPool(journalPool, r.sdkPool.Stat)
 	r.host = workflow.NewHost(workflow.HostConfig{
 		Store: r.store(&journal.Batching{Pool: r.sdkPool}), Timing: r.config.Timing, Log: r.log, CheckLease: r.checkLease, Trip: r.watchdog.Trip, Blame: r.blame,
-		Misfit: func(ctx context.Context, id, difference string) { r.parkMisfit(ctx, id, 0, difference) }, Succeeded: r.dispatch.Finished,
+		Panicked: r.returnPanicked,
+		Misfit:   func(ctx context.Context, id, difference string) { r.parkMisfit(ctx, id, 0, difference) }, Succeeded: r.dispatch.Finished,
 		Fence: r.fence, IsOutage: r.isOutage, Failed: r.journal.NoteFailure, Left: func() { r.dispatch.Freed(); r.timers.RunSoon() }, Limits: r.config.Limits,
 		Traces: &r.traces, Patient: r.patient,
 	})

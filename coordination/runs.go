@@ -176,6 +176,23 @@ func (r *Runtime) parkMisfit(ctx context.Context, workflowID string, claim int64
 	}
 }
 
+// returnPanicked implements workflow.HostConfig.Panicked.
+func (r *Runtime) returnPanicked(ctx context.Context, workflowID string) bool {
+	ctx, cancel := context.WithTimeout(runfence.Detach(context.WithoutCancel(ctx)), r.config.Timing.Statement)
+	defer cancel()
+	returned, id := journal.MovedOn, slog.String("workflow_id", workflowID)
+	claims, err := r.journal.OwnClaims(ctx)
+	if i := slices.IndexFunc(claims, func(c journal.Claim) bool { return c.WorkflowID == workflowID }); i >= 0 {
+		returned, err = r.journal.ReturnClaim(ctx, claims[i], journal.Return{})
+	}
+	if err != nil {
+		r.log.Warn(ctx, event.Coordination, event.ObservationFailed, id, event.Fault(err))
+	} else if returned == journal.LastChance {
+		r.log.Warn(ctx, event.RecoveryWarning, event.LastChance, id)
+	}
+	return err == nil
+}
+
 // returnDropped requeues a claim that the SDK has dropped because an earlier run of the workflow
 // was still active in this process. That happens when a workflow is woken right after it began to
 // wait, so the attempt is refunded. It blocks the goroutine that the SDK started for the claim.

@@ -149,6 +149,7 @@ func (t confirmingTransport) RoundTrip(r *http.Request) (*http.Response, error) 
 		return nil, err
 	}
 	answered(response.StatusCode)
+	workflow.ObeyRetryAfter(r.Context(), response)
 	return atClose(response, end), nil
 }
 

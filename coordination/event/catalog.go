@@ -61,7 +61,7 @@ func readinessLines() []Line {
 		unready(FenceRefused, "the watchdog ends it"),
 		unready(CheckpointFailed, "the watchdog ends it"),
 		unready(StepOverBudget, "the watchdog ends it"),
-		unready(Panicked, "the watchdog ends it"),
+		unready(Panicked, "the watchdog ends a worker of an earlier release"),
 		{Readiness, HealthUnserved, slog.LevelError, "the health listener ended; the worker stops"},
 	}
 }
@@ -108,7 +108,7 @@ func watchdogLines() []Line {
 		verdict(FenceRefused, "the fence refused a write"),
 		verdict(CheckpointFailed, "a checkpoint could not be written"),
 		verdict(StepOverBudget, "a step ignored the end of its budget"),
-		verdict(Panicked, "a workflow panicked; the panic's text is withheld"),
+		verdict(Panicked, "a workflow panicked on a worker of an earlier release"),
 	}
 }
 
@@ -145,6 +145,7 @@ func workflowLines() []Line {
 	return []Line{
 		{Workflow, Infrastructure, slog.LevelWarn, "a step is tried again after a fault of the platform"},
 		{Workflow, StepRetried, slog.LevelWarn, "a step is tried again after a fault of another system"},
+		{Workflow, Panicked, slog.LevelWarn, "a workflow panicked and loses an attempt; the line has the stack, but not the panic's text"},
 		{Workflow, Failed, slog.LevelWarn, "a workflow failed; the line has its step and the fault"},
 		{Workflow, CodeChanged, slog.LevelWarn, "a workflow's checkpoints do not fit this code; the line has the step"},
 		{Workflow, HistoryLong, slog.LevelWarn, "a workflow's history has used another quarter of its limit; it should call `workflow.Continue`"},

@@ -31,7 +31,7 @@ const (
 	CauseRateLimited Cause = "rate_limited"
 	// CauseDelayed means that it was submitted with a delay that has not passed yet.
 	CauseDelayed Cause = "delayed"
-	// CauseSleeping means that it is in a durable sleep.
+	// CauseSleeping means that it is in a durable sleep, or pauses between two tries of a step.
 	CauseSleeping Cause = "sleeping"
 	// CauseWaitingForMessage means that it is waiting for a message.
 	CauseWaitingForMessage Cause = "waiting_for_message"
@@ -61,7 +61,7 @@ const (
 	CauseFailed Cause = "failed"
 	// CauseFinished means that it succeeded.
 	CauseFinished Cause = "finished"
-	// CauseStray means that a worker claimed it, did not run it, and put it back.
+	// CauseStray means that a worker claimed it and put it back, because it did not run or it panicked.
 	CauseStray Cause = "stray"
 	// CauseQueueNotRegistered means that its queue does not exist, so no worker polls it.
 	CauseQueueNotRegistered Cause = "queue_not_registered"
@@ -159,8 +159,12 @@ func quarantined(s *journal.Situation) diagnosis {
 	if s.Peers.Live == 0 {
 		settled += "; no worker of version " + cmp.Or(w.Version, w.LatestVersion) + " is alive to run it after a retry"
 	}
+	lost := fmt.Sprintf("it lost %d workers and has no attempt left", w.Attempts)
+	if t := s.Takeovers; len(t) > 0 && t[0].Cause == "stray" {
+		lost = fmt.Sprintf("it has no attempt left; executor %s ended its last run without an outcome, and logged why, such as workflow_panicked", t[0].LostExecutor)
+	}
 	return diagnosis{
-		cause: CauseQuarantined, why: fmt.Sprintf("it lost %d workers and has no attempt left; %s", w.Attempts, settled),
+		cause: CauseQuarantined, why: lost + "; " + settled,
 		remedy:  "fix the cause first, because a retry resets its attempts:",
 		command: fill("kesita quarantine retry {argument} --yes", s.ID),
 	}

@@ -208,7 +208,7 @@ func unservedCases() []staged {
 			for range 2 {
 				s.exec(t, `insert into workflow_coordination.takeover (workflow_id, lost_executor, scanner_executor, cause, action, attempts, checkpoints) values ($1, $2, $2, 'stray', 'returned', 0, 0)`, s.id, live)
 			}
-		}, inspect.CauseStray, "did not run it and put it back; that happened 2 times in a row", "", 0},
+		}, inspect.CauseStray, "put it back without an outcome; that happened 2 times in a row", "", 0},
 		{"", func(t *testing.T, s scene) {
 			s.insert(t, s.row(s.executor(t, "expired", time.Hour), "PENDING"))
 		}, inspect.CauseWithoutID, "its ID is empty", "kesita quarantine discard --without-id --yes", 0},

@@ -57,7 +57,7 @@ func inStep(step *journal.SlowStep, now time.Time) diagnosis {
 	}
 	if step.Fault != "" {
 		a.why += "; last fault: " + step.Fault
-		a.remedy = "fix that fault; the step is retried until its tries or its budget are used up"
+		a.remedy = retriedUntil
 	}
 	if step.CalledAt != nil {
 		a.why += fmt.Sprintf("; its call to %s has had no answer for %s", step.Host, now.Sub(*step.CalledAt).Round(time.Second))
@@ -69,6 +69,8 @@ func inStep(step *journal.SlowStep, now time.Time) diagnosis {
 	}
 	return a
 }
+
+const retriedUntil = "fix that fault; the step is retried until its tries or its budget are used up"
 
 const endSession = "if that session was left open by mistake, end it:"
 

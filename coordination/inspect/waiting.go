@@ -68,6 +68,10 @@ func delayed(s *journal.Situation) diagnosis {
 	case awaited.Kind == journal.ForChild:
 		a.cause, a.why = CauseWaitingForChild, "it waits for its child "+awaited.Subject
 		a.remedy, a.command = "it continues when that child ends:", "kesita explain "+quote(awaited.Subject)
+	case s.Running != nil:
+		step := s.Running
+		a.cause, a.why = CauseSleeping, fmt.Sprintf("step %s pauses after try %d, and occupies no slot of its queue; last fault: %s", step.Step, step.Try, step.Fault)
+		a.remedy = retriedUntil
 	case len(s.Checkpoints) > 0:
 		a.cause, a.why = CauseSleeping, "it sleeps, and occupies no slot of its queue"
 	}
@@ -90,6 +94,15 @@ func stranded(s *journal.Situation) diagnosis {
 // limit is reached.
 func limited(s *journal.Situation) (diagnosis, bool) {
 	w, q := s.Workflow, s.Queue
+	if n := len(s.CancelledRuns); n > 0 && q.WorkerLimit != nil && q.WorkerUsed >= *q.WorkerLimit {
+		const named = 5
+		return diagnosis{
+			cause: CauseWaitingForCapacity,
+			why: fmt.Sprintf("the live workers of queue %s run %d of %d; cancelled workflows whose steps are still running: %d, such as %s",
+				w.Queue, q.WorkerUsed, *q.WorkerLimit, n, strings.Join(s.CancelledRuns[:min(n, named)], ", ")),
+			remedy: "nothing: a slot becomes free when one of those steps returns; with workflow.StopOnCancel, a cancellation ends a step's context",
+		}, true
+	}
 	for _, l := range []struct {
 		what  string
 		limit *int64
@@ -136,8 +149,8 @@ func unlimited(s *journal.Situation) diagnosis {
 			count++
 		}
 		return diagnosis{
-			cause: CauseStray, why: fmt.Sprintf("executor %s claimed it, did not run it and put it back; that happened %d times in a row", t[0].LostExecutor, count),
-			remedy: "nothing: it will be claimed again; if this repeats, check that executor's log for workflow_stray",
+			cause: CauseStray, why: fmt.Sprintf("executor %s claimed it and put it back without an outcome; that happened %d times in a row", t[0].LostExecutor, count),
+			remedy: "nothing: it will be claimed again; if this repeats, check that executor's log for workflow_stray and workflow_panicked",
 		}
 	}
 	poll := time.Duration(q.PollMS) * time.Millisecond

@@ -118,7 +118,7 @@ func explain(workflowID string, s *journal.Situation) Explanation {
 		Checkpoints: len(s.Checkpoints), Steps: []Step{}, SubmittedAt: &w.SubmittedAt, ClaimedAt: w.ClaimedAt,
 		FinishedAt: w.FinishedAt, Deadline: w.Deadline, Now: w.Now, Holders: s.Holders, Takeovers: s.Takeovers, Failure: s.Failure,
 	}
-	if e.Lease == "live" {
+	if e.Lease == "live" && !s.Delayed {
 		e.Running = s.Running
 	}
 	for _, c := range s.Checkpoints[max(0, len(s.Checkpoints)-shownSteps):] {

@@ -27,12 +27,14 @@ type Situation struct {
 	// that occupy that queue's slots.
 	Queue   *QueueRoom
 	Holders []Holder
+	// CancelledRuns are the cancelled workflows of that queue whose steps are still running.
+	CancelledRuns []string
 	// Lockers are sessions whose locks may hide the workflow from the workers.
 	Lockers []Locker
 	Turn    Turn
 	// Takeovers are the workflow's last 20 moves, newest first.
 	Takeovers []Takeover
-	// Running is nil unless the workflow is in a slow step. Failure is nil unless it has failed.
+	// Running is nil unless the workflow is in a slow step, or pauses between two tries. Failure is nil unless it has failed.
 	Running *SlowStep
 	Failure *Failure
 	// Awaited is zero unless the workflow waits for a message, an event or a child.
@@ -182,7 +184,14 @@ func (s *Situation) readQueue(ctx context.Context, db Connection) error {
 	if s.State != Waiting || w.Queue == "" {
 		return nil
 	}
-	room, err := row[QueueRoom](ctx, db, explainQueries.Get("queue"), w.Queue, w.Partition, w.Priority, w.SubmittedAt.UnixMilli())
+	cancelled, err := rows[struct{ WorkflowID string }](ctx, db, explainQueries.Get("cancelled_runs"), w.Queue)
+	if err != nil {
+		return fmt.Errorf("list cancelled runs: %w", err)
+	}
+	for _, run := range cancelled {
+		s.CancelledRuns = append(s.CancelledRuns, run.WorkflowID)
+	}
+	room, err := row[QueueRoom](ctx, db, explainQueries.Get("queue"), w.Queue, w.Partition, w.Priority, w.SubmittedAt.UnixMilli(), s.CancelledRuns)
 	if errors.Is(err, pgx.ErrNoRows) {
 		return nil
 	} else if err != nil {

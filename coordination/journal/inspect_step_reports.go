@@ -72,16 +72,15 @@ type Awaited struct{ Kind, Subject, Topic string }
 // readStep reads the step that the workflow is running, is waiting in, or failed in.
 func (s *Situation) readStep(ctx context.Context, db Connection) error {
 	if s.State == Claimed {
-		slow, err := rows[SlowStep](ctx, db, explainQueries.Get("slow_step"), s.ID)
-		if len(slow) > 0 {
-			s.Running = &slow[0]
-		}
-		return err
+		return s.readRunning(ctx, db, "slow_step")
 	}
 	if s.Delayed {
 		awaited, err := rows[Awaited](ctx, db, explainQueries.Get("awaited"), s.ID)
 		if len(awaited) > 0 {
 			s.Awaited = awaited[0]
+		}
+		if s.Awaited.Kind == ForTime {
+			return s.readRunning(ctx, db, "paused_step")
 		}
 		return err
 	}
@@ -97,6 +96,14 @@ func (s *Situation) readStep(ctx context.Context, db Connection) error {
 		return err
 	}
 	return db.QueryRow(ctx, explainQueries.Get("error"), s.ID).Scan(&s.RecordedError)
+}
+
+func (s *Situation) readRunning(ctx context.Context, db Connection, query string) error {
+	steps, err := rows[SlowStep](ctx, db, explainQueries.Get(query), s.ID)
+	if len(steps) > 0 {
+		s.Running = &steps[0]
+	}
+	return err
 }
 
 // findFailedStep names the failed step if no worker has described the failure, as for a plain DBOS

@@ -20,6 +20,9 @@ var mergedSQL string
 //go:embed sql/run_wait.sql
 var waitSQL string
 
+//go:embed sql/run_children.sql
+var childrenSQL string
+
 //go:embed sql/run_declaration.sql
 var declarationSQL string
 
@@ -99,7 +102,7 @@ var beforeUpgradeSQL string
 // which it must be executed. Build.Install executes it.
 func Source() []string {
 	return []string{
-		beforeUpgradeSQL, catalogSQL, clientSQL, sdkWorkflowsSQL, checkpointSQL, waitSQL, sdkCallsSQL, replaySQL, mergedSQL, declarationSQL, versionSQL, scheduleSQL,
+		beforeUpgradeSQL, catalogSQL, clientSQL, sdkWorkflowsSQL, checkpointSQL, waitSQL, childrenSQL, sdkCallsSQL, replaySQL, mergedSQL, declarationSQL, versionSQL, scheduleSQL,
 		queuesSQL, wakeSQL, waitingClaimsSQL, verdictSQL, takeoverSQL, earlySQL, misfitsSQL, setAsideSQL, straysSQL, quarantineSQL, recordsSQL, retentionSQL,
 		executorsSQL, cancelSQL, retrySQL, prioritySQL, pauseSQL, handoverSQL, rejoinSQL, stopSQL, moveSQL, stepReportsSQL, serviceSQL,
 		reasonsSQL, multixactsSQL, forkSQL, upgradeSQL,

@@ -104,6 +104,9 @@ func (t *transaction) Record(ctx context.Context, id string, step int, r Record)
 
 func (t *transaction) Suspend(ctx context.Context, id string, w Wait) error {
 	until := pgtype.Timestamptz{Time: w.Until, Valid: !w.Until.IsZero()}
+	if w.Kind == ForTime {
+		return do(ctx, t.tx, "pause_step", t.db.Executor, id, w.Step, w.Name, until, w.Tries)
+	}
 	return do(ctx, t.tx, "suspend", t.db.Executor, id, w.Step, w.Name, w.Kind, w.Subject, w.Topic, until)
 }
 

@@ -73,6 +73,8 @@ const (
 	ForMessage = "message"
 	ForEvent   = "event"
 	ForChild   = "child"
+	// ForTime is the pause between two tries of a step.
+	ForTime = "time"
 )
 
 // Wait is what one step waits for. A sleep has only Until.
@@ -82,8 +84,21 @@ type Wait struct {
 	// Subject is the workflow that receives the message, sets the event, or is the child. Topic is
 	// the message's topic or the event's key.
 	Kind, Subject, Topic string
+	// Tries is nil unless Kind is ForTime.
+	Tries *Tries
 	// Until is zero if the wait has no timeout.
 	Until time.Time
+}
+
+// Tries is what a step remembers while it pauses without a run.
+type Tries struct {
+	// Begun counts all tries, and Counted the failed ones that count towards the step's limit.
+	Begun, Counted int
+	// Backoff is the last pause, apart from what a Retry-After header has added. Spent is how much
+	// of the budget is used up when the pause ends.
+	Backoff, Spent time.Duration
+	// Fault describes the error of the last try, without user data.
+	Fault string
 }
 
 // Answer is the result of a wait: a message, an event, or the result of a workflow.

@@ -27,7 +27,7 @@ func TestNoWorkerCanTellTheDatabaseWhatTimeItIs(t *testing.T) {
 	require.Greater(t, len(list(functions)), 20)
 	const withMoment = functions + ` and p.proargtypes::oid[] && array['timestamptz', 'timestamp', 'date', 'time', 'timetz']::regtype[]::oid[]
 		and p.proname not in ('admit_session', 'record_session')`
-	require.Empty(t, list(withMoment+` and p.proname not in ('suspend_workflow', 'pass_schedule', 'pass_named_schedule')`))
+	require.Empty(t, list(withMoment+` and p.proname not in ('suspend_workflow', 'pause_step', 'pass_schedule', 'pass_named_schedule')`))
 	require.Empty(t, list(withMoment+` and p.prosrc ~ 'workflow_coordination\.executor|expires_at'`))
 	require.Greater(t, len(list(`select attname::text from pg_attribute where attrelid = 'workflow_coordination.executor'::regclass and atttypid = 'timestamptz'::regtype`)), 3)
 	require.Empty(t, list(`select c.relname::text from pg_class c where c.relnamespace = 'workflow_coordination'::regnamespace and c.relkind = 'r'

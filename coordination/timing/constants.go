@@ -82,8 +82,8 @@ const DrainSettle = 10 * time.Millisecond
 // is as fresh as a new one would be.
 const RoundTrip = 100 * time.Microsecond
 
-// ShortSleep is the longest sleep during which a workflow keeps its slot. It equals the interval at
-// which the SDK wakes sleeping workflows.
+// ShortSleep is the longest sleep, or pause between two tries of a step, during which a workflow keeps
+// its slot. It equals the interval at which the SDK wakes sleeping workflows.
 const ShortSleep = time.Second
 
 // The pauses between the polls of a queue that is woken; see package dispatch. They do not scale,

@@ -182,7 +182,7 @@ func TestAFaultThatNeverHealsEndsWithTheBudget(t *testing.T) {
 	d := fixture.Copy(t)
 	b := set(t, d, tight())
 	workflow.Register(b, "shop.order", single(b))
-	harness.Inject(t, d, harness.AtOrder("effect/a", "57014", 0))
+	harness.Inject(t, d, harness.AtOrder("effect/a", "40001", 0))
 	b.launch(t)
 	b.enqueue(t, "shop.order", "a")
 	b.observer.AwaitStatus(t, "ERROR", "a")
@@ -190,7 +190,7 @@ func TestAFaultThatNeverHealsEndsWithTheBudget(t *testing.T) {
 	require.NoError(t, err)
 	_, err = handle.GetResult()
 	require.ErrorIs(t, err, workflow.ErrStepBudget)
-	require.ErrorContains(t, err, "57014")
+	require.ErrorContains(t, err, "40001")
 	require.Empty(t, b.tripped("a"))
 }
 

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -26,6 +28,8 @@ type calls struct {
 	host string
 	// status is the HTTP status of the last response, or 0 before there is one.
 	status int
+	// notBefore is the latest time that a Retry-After header has asked for in this try.
+	notBefore time.Time
 	// open holds the unanswered requests. sessions holds the process IDs of the database sessions
 	// whose most recent user was this step.
 	open     map[*openCall]bool
@@ -67,11 +71,58 @@ func Calling(ctx context.Context, host string) (answered func(status int)) {
 	}
 }
 
+// ObeyRetryAfter is how coordination.Runtime.Transport passes a response's Retry-After header to the step of ctx, and applications do
+// not need it unless they use another transport. If the step is retried, it pauses for at least that long. ObeyRetryAfter ignores a
+// status below 400 and a malformed header, and does nothing outside a step.
+func ObeyRetryAfter(ctx context.Context, response *http.Response) {
+	if response.StatusCode < http.StatusBadRequest {
+		return
+	}
+	c, inStep := ctx.Value(callsKey{}).(*calls)
+	if !inStep {
+		return
+	}
+	now := time.Now()
+	if r := runOf(ctx); r.rehearsal != nil {
+		now = r.now()
+	}
+	asked := time.Now().Add(retryAfter(response.Header, now))
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if asked.After(c.notBefore) {
+		c.notBefore = asked
+	}
+}
+
+// retryAfter returns the pause that a response asks for, or 0. A date is compared with the sender's own clock, if that is known.
+func retryAfter(header http.Header, now time.Time) time.Duration {
+	value := header.Get("Retry-After")
+	if seconds, err := strconv.ParseUint(value, 10, 32); err == nil || errors.Is(err, strconv.ErrRange) {
+		return time.Duration(seconds) * time.Second
+	}
+	date, err := http.ParseTime(value)
+	if err != nil {
+		return 0
+	}
+	if sent, err := http.ParseTime(header.Get("Date")); err == nil {
+		now = sent
+	}
+	seconds := min(max(date.Unix()-now.Unix(), 0), math.MaxUint32)
+	return time.Duration(seconds) * time.Second
+}
+
+// askedPause returns what is left of the pause that the try's responses have asked for, rounded up to seconds.
+func (c *calls) askedPause() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return (max(time.Until(c.notBefore), 0) + time.Second - 1).Truncate(time.Second)
+}
+
 // begin starts a new try, and forgets the last request of the previous one.
 func (c *calls) begin() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.host, c.status, c.pausing = "", 0, false
+	c.host, c.status, c.pausing, c.notBefore = "", 0, false, time.Time{}
 	c.tries++
 }
 
@@ -89,6 +140,9 @@ func (c *calls) retryable(err error) bool {
 	}
 	if errors.Is(err, context.Canceled) {
 		return false // the service cancelled something; the caller has checked the step's own context
+	}
+	if _, tooSlow := errors.AsType[*timeLimitError](err); tooSlow {
+		return true // it may have waited for a lock
 	}
 	host, status := c.last()
 	switch status {

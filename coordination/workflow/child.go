@@ -47,6 +47,8 @@ func Start[R any](ctx Context, request Request) (Child[R], error) {
 // bound the wait. If the child is quarantined, Result waits until an operator retries or discards
 // it.
 //
+// Each call that waits costs a replay, so use [AwaitAll] for many children.
+//
 // The error matches [ErrCancelled] if the child was cancelled. If the child failed, or its result
 // does not fit R, the error is a [*Failure].
 func (c Child[R]) Result(ctx Context) (R, error) {

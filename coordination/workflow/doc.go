@@ -25,8 +25,9 @@
 //
 // # Waiting
 //
-// A workflow that waits in [Sleep], [Receive], [GetEvent] or [Child.Result] occupies no worker and
-// no slot in its queue, and uses up none of its attempts. The call ends the current run as
+// A workflow that waits in [Sleep], [Receive], [GetEvent], [Child.Result], [AwaitAll] or
+// [AwaitFirst] occupies no worker and no slot in its queue, and uses up none of its attempts. The
+// same holds for a long pause between two tries of a step. The call ends the current run as
 // runtime.Goexit does: deferred functions run, but any steps that they call do not. When the wait
 // is over, some worker replays the workflow, and this time the call returns.
 //

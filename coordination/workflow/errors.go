@@ -40,7 +40,7 @@ var (
 type RequestError = journal.RequestError
 
 // Final marks a step's error as permanent, so that the step fails at once instead of being retried.
-// The mark has no effect on a temporary database error, which is always retried. Final(nil) is nil.
+// The mark has no effect on a deadlock, a conflict or an outage of the database. Final(nil) is nil.
 func Final(err error) error { return mark(err, true) }
 
 // Transient marks a step's error as temporary, so that the step is retried after a pause, within

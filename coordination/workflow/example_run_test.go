@@ -19,6 +19,7 @@ var test testing.TB = example{}
 type example struct{ testing.TB }
 
 func (example) Helper()                           {}
+func (example) Cleanup(func())                    {}
 func (example) Context() context.Context          { return context.Background() }
 func (example) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
 

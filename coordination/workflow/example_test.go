@@ -115,6 +115,123 @@ func ExampleClient_Submit() {
 	}
 }
 
+// A receiver asks for a pause of ten minutes. The workflow occupies no slot until its next try.
+func ExampleRunStep_retryAfter() {
+	kit := workflowtest.New(test)
+	client := workflowtest.HTTP(func(w http.ResponseWriter, _ *http.Request) { // in a service: Worker.HTTP
+		if fmt.Println("request at", kit.Now().Format("15:04")); kit.Tries("post") == 1 {
+			w.Header().Set("Retry-After", "600")
+			w.WriteHeader(http.StatusTooManyRequests)
+		}
+	})
+	workflow.Register(kit, "webhook", func(ctx workflow.Context, url string) (int, error) {
+		return workflow.RunStep(ctx, "post", func(ctx context.Context) (int, error) {
+			request, err := http.NewRequestWithContext(ctx, http.MethodPost, url, http.NoBody)
+			if err != nil {
+				return 0, err
+			}
+			response, err := client.Do(request)
+			if err != nil {
+				return 0, err
+			}
+			if response.StatusCode != http.StatusOK {
+				err = errors.New(response.Status)
+			}
+			return response.StatusCode, errors.Join(err, response.Body.Close())
+		})
+	})
+
+	kit.Submit(workflow.Request{Queue: "webhooks", Workflow: "webhook", ID: "a", Input: "https://customer.example/paid"})
+	// Output:
+	// request at 12:00
+	// request at 12:10
+}
+
+// A long step gives up its slot when its workflow is cancelled.
+func ExampleStopOnCancel() {
+	kit := workflowtest.New(test)
+	workflow.Register(kit, "film", func(ctx workflow.Context, frames int) (int, error) {
+		return workflow.RunStep(ctx, "render", func(ctx context.Context) (int, error) {
+			for frame := range frames {
+				if err := ctx.Err(); err != nil {
+					fmt.Println("stopped at frame", frame)
+					return 0, err
+				}
+			}
+			return frames, nil
+		}, workflow.StopOnCancel())
+	})
+
+	kit.CancelIn("render") // in an application: Client.Cancel
+	kit.Submit(workflow.Request{Queue: "films", Workflow: "film", ID: "a", Input: 1000})
+	fmt.Println(kit.Result("a", nil))
+	// Output:
+	// stopped at frame 0
+	// the workflow was cancelled
+}
+
+func mailing(ctx workflow.Context, addresses []string) (sent int, err error) {
+	letters := make([]workflow.Child[bool], len(addresses))
+	for i, address := range addresses {
+		if letters[i], err = workflow.Start[bool](ctx, workflow.Request{Queue: "mail", Workflow: "letter", Input: address}); err != nil {
+			return 0, err
+		}
+	}
+	results, err := workflow.AwaitAll(ctx, letters)
+	for _, result := range results {
+		if result.Err == nil {
+			sent++
+		}
+	}
+	return sent, err
+}
+
+// One child fails, and the parent still gets the results of the others.
+func ExampleAwaitAll() {
+	kit := workflowtest.New(test)
+	workflow.Register(kit, "mailing", mailing)
+	workflow.Register(kit, "letter", func(_ workflow.Context, address string) (bool, error) {
+		if address == "" {
+			return false, errors.New("no address")
+		}
+		return true, nil
+	})
+
+	kit.Submit(workflow.Request{Queue: "mail", Workflow: "mailing", ID: "a", Input: []string{"Mill Lane", "", "High Street"}})
+	var sent int
+	err := kit.Result("a", &sent)
+	fmt.Println(sent, err)
+	// Output: 2 <nil>
+}
+
+// The carrier that answers first gets the order.
+func ExampleAwaitFirst() {
+	kit := workflowtest.New(test)
+	workflow.Register(kit, "quote", func(ctx workflow.Context, carrier string) (string, error) {
+		return carrier, workflow.Sleep(ctx, map[string]time.Duration{"ship": day, "lorry": time.Hour}[carrier])
+	})
+	workflow.Register(kit, "tender", func(ctx workflow.Context, carriers []string) (_ string, err error) {
+		quotes := make([]workflow.Child[string], len(carriers))
+		for i, carrier := range carriers {
+			if quotes[i], err = workflow.Start[string](ctx, workflow.Request{Queue: "freight", Workflow: "quote", Input: carrier}); err != nil {
+				return "", err
+			}
+		}
+		first, err := workflow.AwaitFirst(ctx, quotes)
+		if err != nil {
+			return "", err
+		}
+		return quotes[first].Result(ctx)
+	})
+
+	kit.Submit(workflow.Request{Queue: "freight", Workflow: "tender", ID: "a", Input: []string{"ship", "lorry"}})
+	kit.Advance(time.Hour)
+	var carrier string
+	err := kit.Result("a", &carrier)
+	fmt.Println(carrier, err)
+	// Output: lorry <nil>
+}
+
 // Children run concurrently if the parent starts all of them before it waits for the first.
 func ExampleStart() {
 	kit := workflowtest.New(test)

@@ -46,6 +46,9 @@ type HostConfig struct {
 	Failed func(ctx context.Context, workflowID string, number int, step, fault string) error
 	// Misfit parks a workflow whose history does not fit this code. It may be nil.
 	Misfit func(ctx context.Context, workflowID, difference string)
+	// Panicked takes an attempt from a claimed workflow, and returns it to its queue or quarantines it. It reports whether it did.
+	// If it is nil, as in the test kit and the replay check, a panic calls Trip.
+	Panicked func(ctx context.Context, workflowID string) bool
 	// Left is called when a run has ended without an outcome, for example to wait, and has freed
 	// its slot in the queue. It may be nil.
 	Left func()

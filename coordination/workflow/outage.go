@@ -27,13 +27,14 @@ func ofCheckpoint(err error) error {
 }
 
 // isTemporary reports whether an error that the service's code returned is a conflict, a timeout of
-// a statement, or an outage of the service's database. Errors that only have the SQLSTATE of an
+// our own statement, or an outage of the service's database. Errors that only have the SQLSTATE of an
 // outage, such as an exceeded temp_file_limit, are the service's own.
 func (h *Host) isTemporary(ctx context.Context, err error) bool {
 	_, ours := errors.AsType[checkpointError](err)
 	_, connecting := errors.AsType[*pgconn.ConnectError](err)
+	_, tooSlow := errors.AsType[*timeLimitError](nameTimeLimit(err, h.config.Timing))
 	switch {
-	case !pgerr.Heals(err):
+	case !pgerr.Heals(err), tooSlow:
 		return false
 	case ours, pgerr.Of(err) == pgerr.Transient:
 		return true

@@ -29,6 +29,7 @@ func noOutcome(reason error) any { return undocumented.NoOutcome{Reason: reason}
 var (
 	errSuspended   = errors.New("the workflow waits, and this run of it is over")
 	errStored      = errors.New("the workflow's output is recorded already")
+	errPanicked    = errors.New("the workflow's code has panicked")
 	errTaken       = journal.ErrTaken
 	errReplaced    = runfence.ErrEnded
 	errCodeChanged = errors.New("the workflow's records do not fit this code; was it changed without a new version, or is it not deterministic?")
@@ -39,7 +40,7 @@ var (
 // uses EndsRun to drop those records. Services do not need it.
 func EndsRun(err error) bool {
 	return errors.Is(err, errSuspended) || errors.Is(err, errStored) || errors.Is(err, errTaken) || errors.Is(err, errReplaced) ||
-		errors.Is(err, errCodeChanged)
+		errors.Is(err, errCodeChanged) || errors.Is(err, errPanicked)
 }
 
 func nameMismatch(number int, name, recorded string) error {

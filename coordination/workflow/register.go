@@ -42,8 +42,9 @@ type Registrar interface {
 // fn may run many times for one workflow, because it is replayed after each wait and each takeover.
 // It must therefore call the same steps in the same order every time; see the package
 // documentation. If fn returns an error, the workflow fails, and runs again only if an operator
-// retries it. If fn or one of its steps panics, the worker exits and the workflow loses one of its
-// four attempts. After the last attempt it is quarantined.
+// retries it. If fn or one of its steps panics, the workflow loses one of its four attempts and
+// returns to its queue. After the last attempt it is quarantined. The worker keeps running, unless
+// the panic is in a goroutine that the service's code has started.
 //
 // The input and the output are stored as JSON. An output that exceeds [Limits.Output] or cannot be
 // encoded fails the workflow. If the input does not fit P, because of its type or a renamed field,
@@ -80,6 +81,7 @@ func Register[P, R any](rt Registrar, name string, fn func(ctx Context, in P) (R
 		r.sdk, r.name = undocumented.OnMismatch(dbos.From(ctx, sdkWatch{r.trace.span.Context(ctx), r}), id, r.metBySDK), name
 		out, err := body(r, in)
 		r.endTrace(err)
+		r.payForPanic()
 		if errors.Is(r.aborted(), errCodeChanged) {
 			r.setAside()
 		}
@@ -106,7 +108,7 @@ func Register[P, R any](rt Registrar, name string, fn func(ctx Context, in P) (R
 			return nil, err // a conflict or a cancellation, which the SDK does not record
 		}
 		h.reportFailure(ctx, id, name, err)
-		return nil, failure(err)
+		return nil, failure(nameTimeLimit(err, h.config.Timing)) // a step of the SDK may have met a limit
 	}
 	dbos.RegisterWorkflow(h.sdk, entered, dbos.WithWorkflowName(name), dbos.WithInstance(Definition(name)),
 		dbos.WithMaxRecoveryAttempts(journal.MaxRecoveries))

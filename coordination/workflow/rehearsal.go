@@ -58,7 +58,12 @@ func scripted[R any](r *run, name string, fn func(context.Context) (R, error)) f
 		return fn
 	}
 	return func(ctx context.Context) (R, error) {
-		result, err := r.rehearsal.Try(name, func() (any, error) { return fn(ctx) })
+		result, err := r.rehearsal.Try(name, func() (any, error) {
+			if poll, stops := ctx.Value(pollKey{}).(func()); stops {
+				poll()
+			}
+			return fn(ctx)
+		})
 		out, fits := result.(R)
 		if !fits && result != nil {
 			r.rehearsal.Fail(fmt.Sprintf("the step %s returns %T, its script %T", name, out, result))

@@ -102,6 +102,9 @@ func (c *calls) withoutData(err error) string {
 		return limitFault(err)
 	case ofDatabase:
 		fault = pgerr.Text(pg)
+		if slow, is := errors.AsType[*timeLimitError](err); is {
+			fault += "; " + slow.limit
+		}
 	case status >= http.StatusBadRequest, host != "" && status == 0:
 		fault = lastCall(host, status)
 	case pgerr.Of(err) == pgerr.Outage:

@@ -52,6 +52,8 @@ type run struct {
 	// when it is ended.
 	fence      *runfence.Run
 	fenceEnded chan struct{}
+	// panicked is set if a panic has ended the run.
+	panicked atomic.Bool
 
 	// The remaining fields are used only by the workflow's goroutine.
 	sdk   Context

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"time"
 
 	"github.com/kesita/platform/coordination/event"
@@ -19,8 +20,8 @@ type StepOption func(*step)
 
 // Budget limits the time that a step may take, including all its tries and the pauses between them.
 // Default: Timing.StepExecute (30 min). When the time is up, the step's context is cancelled, and
-// the step fails with [ErrStepBudget]. The budget starts afresh if another worker takes the
-// workflow over.
+// the step fails with [ErrStepBudget]. It may fail earlier, if its next try would be due only after
+// that. Time in the queue does not count, and neither does a try that a takeover cuts off.
 //
 // With a budget of 0 or less, the step fails without running, and its error matches both
 // [ErrRequest] and ErrStepBudget.
@@ -32,11 +33,18 @@ func Settle() StepOption { return func(s *step) { s.budget = s.host.config.Timin
 
 // Tries limits how often a step runs when it keeps failing with a retryable error; see [RunStep].
 // The default is 12, whose pauses add up to about four minutes. 0 and 1 both mean a single try.
-// Retries after temporary database errors do not count, and neither does running again after a
-// takeover.
+// Retries after a deadlock, a conflict or an outage of the database do not count, and neither does
+// running again after a takeover.
 //
 // With a negative number, the step fails without running, and its error matches [ErrRequest].
 func Tries(n int) StepOption { return func(s *step) { s.tries = n } }
+
+// StopOnCancel ends the step's context when its workflow is cancelled, so that a step which watches
+// its context frees its slot. The context also ends if the workflow is given to another run. Whatever
+// the step then returns is discarded, and no further step runs.
+//
+// While such a step runs, the worker queries the database once per Timing.QueuePoll (1 s).
+func StopOnCancel() StepOption { return func(s *step) { s.stopsOnCancel = true } }
 
 const defaultTries = 12
 
@@ -56,8 +64,11 @@ type step struct {
 	fenced bool
 	// away is set once an outage of the database has used up some of the budget.
 	away bool
-	// paused is how far the step's pauses have advanced the test kit's clock.
-	paused time.Duration
+	// stopsOnCancel is set by StopOnCancel.
+	stopsOnCancel bool
+	// tried is the part of the step's state that outlives a run. Its Spent is that of earlier runs,
+	// and in the test kit that of all pauses.
+	tried journal.Tries
 	// runSpan is the span of the step's run, and span is its own. Both may be nil.
 	runSpan, span *tracing.Span
 }
@@ -114,17 +125,22 @@ func (s *step) configure(hasFunction bool, options []StepOption) error {
 // (5 s) later, the worker exits, and the workflow loses an attempt.
 //
 // If the workflow is cancelled or passes its deadline, fn may use the rest of its budget, but its
-// result is discarded.
+// result is discarded. With [StopOnCancel], a cancellation ends the context of fn too.
 //
 // # Retries and errors
 //
 // fn is retried with growing pauses, up to [Tries] times in all, if it fails with a network error
 // or a timeout. It is also retried if it fails after its last request through app.Worker.HTTP was
 // answered with 429, 502, 503 or 504. Wrap an error with [Transient] or [Final] to decide this
-// yourself. After a deadlock, a timeout of a statement or an outage of the service's database, fn is
+// yourself. A statement or a transaction that exceeds its time limit counts as a timeout, and the
+// error names the limit. After a deadlock, a conflict or an outage of the service's database, fn is
 // retried until the budget is used up. It is an outage only if the connection died, or if a
 // connection of the worker's own fails too. If the lease is lost, the worker exits, and another
 // worker runs the step.
+//
+// A pause lasts at least as long as the Retry-After header of an error response asks. One of more
+// than a second is a wait, which ends the run and frees its slot; see the package documentation. The
+// exceptions are an outage of the database, and a run that has called the SDK.
 //
 // Any other error, or the error of the last try, is recorded and returned as a [*Failure]. A result
 // that cannot be encoded as JSON or exceeds [Limits.StepResult] fails the step in the same way.
@@ -177,28 +193,42 @@ func attempt[R any](ctx context.Context, s *step, fn func(context.Context) (R, e
 // context ends.
 func execute[R any](ctx context.Context, s *step, fn func(context.Context) (R, error)) (R, error) {
 	var none R
+	r, timing := runOf(ctx), s.host.config.Timing
+	if err := s.resume(ctx); err != nil {
+		return none, err
+	}
 	defer s.watch()()
 	var last error // the error of the previous try, to include in the recorded failure
-	timing := s.host.config.Timing
-	s.ends = time.Now().Add(s.budget)
+	s.ends = time.Now().Add(s.budget - s.tried.Spent)
 	limited, cancel := context.WithDeadlineCause(context.WithValue(ctx, callsKey{}, &s.calls), s.ends, ErrStepBudget)
 	defer cancel()
-	for faults, wait := 0, timing.StepRetryFirst; ; wait *= 2 {
+	if s.stopsOnCancel {
+		var stop func()
+		limited, stop = r.whileClaimed(limited)
+		defer stop()
+	}
+	for {
 		if err := s.awaitLease(ctx, limited); err != nil {
-			return none, s.timeoutError(ctx, errors.Join(last, err))
+			return none, s.timeoutError(ctx, limited, errors.Join(last, err))
 		}
-		if last != nil && runOf(ctx).claimLost(limited) {
+		if last != nil && r.claimLost(limited) {
 			return none, errTaken
 		}
 		s.calls.begin()
 		tried := time.Now()
 		out, err := call(ctx, limited, s, fn)
+		if errors.Is(err, errPanicked) {
+			runtime.Goexit() // the workflow's code would mistake an error for a failure of the step
+		}
 		reason, longest := event.Infrastructure, timing.StepRetryCap
+		err = nameTimeLimit(err, timing)
 		switch {
+		case interrupted(limited):
+			return none, r.abortOn(errTaken) // even without an error, fn may have stopped half-way
 		case err == nil || ctx.Err() != nil:
 			return out, err
 		case limited.Err() != nil:
-			return none, s.timeoutError(ctx, errors.Join(last, err))
+			return none, s.timeoutError(ctx, limited, errors.Join(last, err))
 		case pgerr.Of(err) == pgerr.Fenced:
 			return none, s.host.endProcess(ctx, event.FenceRefused, err, s.attrs(err)...)
 		case s.host.isTemporary(ctx, err):
@@ -206,35 +236,20 @@ func execute[R any](ctx context.Context, s *step, fn func(context.Context) (R, e
 		case !s.calls.retryable(err):
 			return out, err
 		default:
-			if faults++; faults >= s.tries {
-				return out, fmt.Errorf("tried %d times: %w", faults, err)
+			if s.tried.Counted++; s.tried.Counted >= s.tries {
+				return out, fmt.Errorf("tried %d times: %w", s.tried.Counted, err)
 			}
 			reason, longest = event.StepRetried, timing.StepRetryOthers
 		}
 		s.host.config.Log.Warn(ctx, event.Workflow, reason, s.attrs(err)...)
 		s.calls.failed(err)
 		s.span.Record("failed try", tried, err)
-		wait = min(wait, longest)
-		if last = err; s.pause(limited, wait) != nil {
-			return none, s.timeoutError(ctx, last)
+		s.tried.Backoff = min(max(2*s.tried.Backoff, timing.StepRetryFirst), longest)
+		last = err
+		if err := s.pause(ctx, limited, last); err != nil {
+			return none, err
 		}
 	}
-}
-
-// pause waits between two tries. In the test kit it advances the clock instead.
-func (s *step) pause(ctx context.Context, d time.Duration) error {
-	r := runOf(ctx)
-	if r == nil {
-		return pause(ctx, d)
-	}
-	if r.rehearsal == nil {
-		return r.pauseUnlessDraining(ctx, d)
-	}
-	*r.rehearsal.Clock = r.rehearsal.Clock.Add(min(d, s.budget-s.paused))
-	if s.paused += d; s.paused >= s.budget {
-		return ErrStepBudget
-	}
-	return nil
 }
 
 // awaitLease returns nil once the database has confirmed the lease. While the database is
@@ -264,9 +279,12 @@ func (s *step) awaitLease(ctx, limited context.Context) error {
 
 // timeoutError returns the error for a step whose time is up. That is the error of ctx if the
 // workflow itself has ended, and otherwise ErrStepBudget together with the step's last error.
-func (s *step) timeoutError(ctx context.Context, last error) error {
+func (s *step) timeoutError(ctx, limited context.Context, last error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
+	}
+	if interrupted(limited) {
+		return runOf(ctx).abortOn(errTaken)
 	}
 	if s.host.config.Patient && !s.away { // the function itself may have been waiting for the database
 		_, err := s.host.config.CheckLease(ctx)

@@ -26,7 +26,7 @@ import (
 //
 // tx comes from app.Worker.Pool, which is the runtime's first pool. Its isolation level is READ
 // COMMITTED, unless the first statement sets another. It may last for Timing.Transaction (20 s)
-// from its first write.
+// from its first write, and be idle for Timing.IdleInTransaction (10 s). Exceeding either costs a try.
 //
 // [Send], [SetEvent], [Enqueue] and [Cancel] become part of the transaction when they are called
 // with the context of fn. So do [Receive] and [GetEvent] with a timeout of 0. Goroutines that fn

@@ -24,6 +24,18 @@
       coordination/event.MultixactMembers is new: *signal
       coordination/inspect.UnendableSession is new: &check Each check of doctor has a constant, and the console goes by it.
       coordination/inspect.MultixactMembers is new: *check
+      coordination/journal.ForTime is new: &store Package workflow and the test kit reach the journal only through these types.
+      coordination/journal.Wait.Tries is new: *store
+      coordination/journal.Tries is new: *store
+      coordination/journal.Tries.Begun is new: *store
+      coordination/journal.Tries.Counted is new: *store
+      coordination/journal.Tries.Backoff is new: *store
+      coordination/journal.Tries.Spent is new: *store
+      coordination/journal.Tries.Fault is new: *store
+      coordination/journal.Gatherer is new: *store
+      coordination/journal.Gatherer.AwaitChildren is new: *store
+      coordination/journal.Gatherer.Results is new: *store
+      coordination/journal.Situation.CancelledRuns is new: Package inspect explains a workflow from its Situation.
       coordination/timing.QuickSearch is new: Package dispatch needs it, and all durations are in package timing.
       coordination/timing.GuardRemoval is new: &duration Package migrate needs it, and all durations are in package timing.
       coordination/timing.LongestFreeze is new: *duration

@@ -5,7 +5,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/kesita/platform/coordination"
 	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/fixture"
 	"github.com/kesita/platform/test/harness/leak"
@@ -13,14 +12,13 @@ import (
 
 // Every worker process of these suites has planted secrets and inputs and is searched for them when it ends (see
 // harness.Start). Here are the ways on which an input comes nearest to the log: a workflow's own error, a message of the
-// server that quotes a value, in the SDK's words too, and a panic. A panic costs its process, tells where it happened,
-// and is no outcome.
+// server that quotes a value, in the SDK's words too, and a panic. A panic tells where it happened, and is no outcome.
 func TestNoInputReachesTheLogByAnErrorOrAPanic(t *testing.T) {
 	share(t)
 	d := fixture.Copy(t)
 	o := harness.Watch(t, d)
 	first := harness.Start(t, environment(d))
-	lost := first.AwaitReady(t)
+	executor := first.AwaitReady(t)
 	harness.Submit(t, d, "orders", "shop.fail", "fails")
 	o.Open(t, "fails")
 	o.AwaitStatus(t, "ERROR", "fails")
@@ -33,17 +31,10 @@ func TestNoInputReachesTheLogByAnErrorOrAPanic(t *testing.T) {
 	o.AwaitStatus(t, "SUCCESS", "quoted")
 
 	harness.Submit(t, d, "orders", "shop.panic", "panics")
-	require.Equal(t, coordination.ExitRestart, first.ExitCode(t))
-	line := first.AwaitLine(t, "executor_watchdog", "workflow_panicked")
-	require.Equal(t, []string{lost, "panics"}, []string{line.ExecutorID, line.WorkflowID})
+	line := first.AwaitLine(t, "workflow_execution", "workflow_panicked")
+	require.Equal(t, []string{executor, "panics"}, []string{line.ExecutorID, line.WorkflowID})
 	require.Contains(t, line.Text, `"step":"panic","panic":"string","stack":["main.shop.panic.func1:`)
-	require.Equal(t, "PENDING", o.Status(t, "panics"))
+	o.AwaitStatus(t, "MAX_RECOVERY_ATTEMPTS_EXCEEDED", "panics")
 	require.Equal(t, "0", o.Steps(t, "panics"))
-	require.Equal(t, "active", o.Lease(t, lost))
-
-	o.Open(t, "panics")
-	second := harness.Start(t, environment(d))
-	second.AwaitReady(t)
-	o.AwaitStatus(t, "SUCCESS", "panics")
-	second.MustStopCleanly(t)
+	first.MustStopCleanly(t)
 }

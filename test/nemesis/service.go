@@ -141,7 +141,7 @@ func (l load) fail(ctx workflow.Context, t task) (int, error) {
 	return 0, errBusiness
 }
 
-// poison ends each process that runs it: one kind by a panic, for which the worker can blame it, the other without a word.
+// poison loses every attempt: one kind by a panic, which its worker survives, the other by ending the process without a word.
 func (l load) poison(ctx workflow.Context, t task) (int, error) {
 	return workflow.RunStep(ctx, "die", func(ctx context.Context) (int, error) {
 		if _, err := l.pool.Exec(ctx, runSQL, t.ID, 0, l.executor); err != nil {

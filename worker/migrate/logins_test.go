@@ -102,6 +102,7 @@ func permissionsOfCorpus(t *testing.T, d *fixture.Database) []permission {
 		{"act for a workflow: read or record steps, receive, set events, start children, wait", "worker owner", calls(`read_past('e', 'a')`,
 			`record_step('e', '', 'a', 0, 'n', '', '')`, `take_answer('message', 'a', 't', 0)`, `set_event('a', 'k', '1')`, `pass_schedule('s', now())`,
 			`start_workflow('kesita-corpus', 'v', 'q', 'n', 'b', '1', '{}', 'a')`, `suspend_workflow('e', 'a', 0, '', '', '', '', null)`, `attend_notices(null, 1)`, `wake_sleepers(null, 1)`,
+			`pause_step('e', 'a', 0, '', null, null)`, `await_children('e', 'a', 0, '', '{b}', true)`,
 			`next_due()`, `read_histories('e', '{}')`, `record_steps('e', '', '{}', '{}', '{}', '{}', '{}', '{}')`, `finish_workflows('e', '{}', '{}', '{}')`)},
 		{"corpus: add or cancel a job", "api worker owner", []string{`insert into corpus.job (job_id, source) values ('a', 'b')`, `select corpus.cancel_job('a')`}},
 		{"corpus: submit a workflow", "api worker owner", []string{`select workflow_coordination.submit_workflow('kesita-corpus', 'v', 'q', 'n', 'id', '{}')`}},

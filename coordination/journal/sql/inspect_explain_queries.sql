@@ -93,6 +93,20 @@ select s.step, s.since, s.try, s.pausing, s.fault, s.host, s.called_at,
 -- name: awaited
 select a.kind, a.subject, a.topic from workflow_coordination.wait a where a.workflow_id = $1
 
+-- name: paused_step
+-- The step that pauses between two tries, in the form of slow_step. Only a schema that has such pauses has the column.
+select a.step_name as step, a.since, (a.tries ->> 'Begun')::integer as try, true as pausing, a.tries ->> 'Fault' as fault, '' as host,
+       null::timestamptz as called_at, null::jsonb as blocker
+  from workflow_coordination.wait a where a.workflow_id = $1
+
+-- name: cancelled_runs
+-- The cancelled workflows of a queue ($1) whose steps are still running on a live worker, where they keep their slots.
+-- The SDK's cancellation clears the queue name, so such a workflow counts against every queue.
+select distinct s.workflow_id
+  from workflow_coordination.slow_step s join workflow_coordination.executor e using (executor_id) join dbos.workflow_status w on w.workflow_uuid = s.workflow_id
+ where e.state = 'active' and e.expires_at > clock_timestamp() and (w.status = 'CANCELLED' and coalesce(w.queue_name, $1) = $1) is true
+ order by 1
+
 -- name: sdk_wait
 -- What a plain DBOS workflow ($1) seems to be waiting for. There is no row if it seems to be
 -- working. The query "waiting" explains the signs.
@@ -125,7 +139,7 @@ select count(*) as live, coalesce(max(e.lease_ms), 0) as lease_ms
 -- name: queue
 -- The limits of a queue ($1) and of its partition ($2), and their current use. Also the number of
 -- workflows ahead of one with a given priority ($3) and submission time ($4). The limits are
--- resolved in the same way as in the SDK.
+-- resolved in the same way as in the SDK. The runs of cancelled_runs ($5) count against the limit per worker.
 with queue as (
     select q.polling_interval_sec, q.partition_queue,
            case when not legacy then q.concurrency end as global_limit,
@@ -145,7 +159,8 @@ with queue as (
     select w.executor_id, w.queue_partition_key is not distinct from nullif($2, '') as same_part, count(*) as n
       from dbos.workflow_status w where w.status = 'PENDING' and w.queue_name = $1 group by 1, 2
 ), live as (
-    select e.executor_id::text as id, coalesce(sum(p.n), 0) as used, coalesce(sum(p.n) filter (where p.same_part), 0) as part_used
+    select e.executor_id::text as id, coalesce(sum(p.n) filter (where p.same_part), 0) as part_used,
+           coalesce(sum(p.n), 0) + (select count(*) from workflow_coordination.slow_step s where s.executor_id = e.executor_id and s.workflow_id = any ($5)) as used
       from workflow_coordination.executor e left join pending p on p.executor_id = e.executor_id::text
      where e.state = 'active' and e.expires_at > clock_timestamp() group by e.executor_id
 ), started as (

@@ -103,7 +103,7 @@ begin
                         'note_failure', 'note_slow_steps', 'note_waits', 'note_attempt_limits', 'wake_sleepers', 'next_due',
                         'park_misfit', 'history_mark', 'move_to_version', 'accept_handovers', 'take_handovers', 'confirm_handovers', 'hand_back',
                         'read_past', 'read_history', 'read_checkpoints', 'parts', 'stored', 'finish_workflow', 'continue_workflow', 'record_step', 'raise_unrecorded',
-                        'read_histories', 'record_steps', 'finish_workflows',
+                        'read_histories', 'record_steps', 'finish_workflows', 'pause_step', 'await_children',
                         'start_workflow', 'set_event', 'take_answer', 'suspend_workflow', 'attend_notices', 'pass_schedule', 'declare_executor', 'declare_role',
                         'pass_named_schedule', 'define_schedules',
                         'adopt_exhausted', 'take_unsignalled', 'take_unsettled', 'note_settled', 'retire_workflows'))) f

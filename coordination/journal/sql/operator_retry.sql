@@ -57,7 +57,8 @@ begin
         select * from recorded where number >= coalesce((select f.step_number from workflow_coordination.failure f where f.workflow_id = p_workflow),
                                                         (select max(number) from recorded having max(number) filter (where not good) = max(number)))
     )
-    select number, good from rest where not good or (select count(distinct name) from rest) > 1;
+    select number, good from rest where not good or (select count(distinct name) from rest) > 1
+        or number = (select min(number) from rest); -- the checkpoint of AwaitAll has the errors of the children in its result
 end
 $$;
 

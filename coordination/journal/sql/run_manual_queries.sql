@@ -20,7 +20,8 @@ select to_timestamp(min(delay_until_epoch_ms) / 1000.0) from dbos.workflow_statu
 
 -- name: finish
 with ended as (
-    update dbos.workflow_status set status = case when $3 = '' then 'SUCCESS' else 'ERROR' end
+    update dbos.workflow_status set status = case when $3 = '' then 'SUCCESS' else 'ERROR' end,
+           completed_at = extract(epoch from clock_timestamp()) * 1000
      where workflow_uuid = $1 and status = 'PENDING' returning workflow_uuid
 ), added as (
     insert into dbos.workflow_output (workflow_uuid, output, error) select workflow_uuid, $2, nullif($3, '') from ended returning 1

@@ -18,7 +18,7 @@ begin
     return query
     select asked, (select w.status = 'PENDING' and w.executor_id = p_executor from dbos.workflow_status w where w.workflow_uuid = asked) is true,
            coalesce(h.last + 1, 0), coalesce(h.total, 0), coalesce(h.most, 0)::bigint,
-           (select json_build_object('Step', a.step, 'Name', a.step_name, 'Until', a.until) from workflow_coordination.wait a where a.workflow_id = asked),
+           (select json_build_object('Step', a.step, 'Name', a.step_name, 'Until', a.until, 'Tries', a.tries) from workflow_coordination.wait a where a.workflow_id = asked),
            clock_timestamp()
       from unnest(p_workflows) asked,
            lateral (select max(o.function_id) as last, sum(octet_length(o.function_name) + s.output + s.error) as total, max(s.output) as most

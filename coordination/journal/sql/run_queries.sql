@@ -80,6 +80,18 @@ select case when (select status = 'PENDING' and executor_id = $1 from dbos.workf
 -- name: suspend
 select workflow_coordination.suspend_workflow($1, $2, $3, $4, $5, $6, $7, $8)
 
+-- name: pause_step
+select workflow_coordination.pause_step($1, $2, $3, $4, $5, $6)
+
+-- name: await_children
+select * from workflow_coordination.await_children($1, $2, $3, $4, $5, $6)
+
+-- name: results
+select a.status, a.error, p.size, p.part
+  from unnest($1::text[]) with ordinality c (id, place), workflow_coordination.take_answer('child', c.id, '', 0) a,
+       workflow_coordination.parts(a.value) with ordinality p (size, part, place)
+ order by c.place, p.place
+
 -- name: take
 select a.status, a.error, p.size, p.part from workflow_coordination.take_answer($1, $2, $3, $4) a, workflow_coordination.parts(a.value) p
 

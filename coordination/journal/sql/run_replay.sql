@@ -14,7 +14,7 @@ begin
       from dbos.operation_outputs o,
            lateral (select coalesce(octet_length(o.output), 0) / 4 * 3 as output, coalesce(octet_length(o.error), 0) / 4 * 3 as error) s
      where o.workflow_uuid = p_workflow;
-    select json_build_object('Step', a.step, 'Name', a.step_name, 'Until', a.until) into waited from workflow_coordination.wait a where a.workflow_id = p_workflow;
+    select json_build_object('Step', a.step, 'Name', a.step_name, 'Until', a.until, 'Tries', a.tries) into waited from workflow_coordination.wait a where a.workflow_id = p_workflow;
     at := clock_timestamp();
 end
 $$;

@@ -22,6 +22,20 @@ create table if not exists workflow_coordination.wait (
     unique (subject, workflow_id)
 );
 
+-- Check for the columns first, because adding them locks the table.
+--
+--   - tries: the kind time is a pause between two tries of a step, and this is its journal.Tries.
+--   - all_of, any_of: the children of a wait for several; see run_children.sql.
+do $$
+begin
+    if not exists (select from pg_attribute a where a.attrelid = 'workflow_coordination.wait'::regclass and a.attname = 'tries') then
+        alter table workflow_coordination.wait add column tries jsonb, add column all_of text[], add column any_of text[],
+            drop constraint wait_kind_check, add constraint wait_kind_check check (kind in ('message', 'event', 'child', 'time'));
+        create index wait_any_of on workflow_coordination.wait using gin (any_of) with (fastupdate = off) where any_of is not null;
+    end if;
+end
+$$;
+
 -- Messages, which are kept as long as their workflow. The SDK's table is not used because of its
 -- foreign key, through which a sender's open transaction would block every claim from the
 -- receiver's queue.
@@ -83,7 +97,7 @@ begin
         end if;
     elsif p_kind = 'event' then
         return query select 'SUCCESS', e.value, '' from dbos.workflow_events e where e.workflow_uuid = p_subject and e.key = p_topic;
-    else
+    elsif p_kind = 'child' then
         child := coalesce(workflow_coordination.status_of(p_subject), 'CANCELLED');
         if child in ('SUCCESS', 'ERROR') then
             return query select child, coalesce(max(o.output), ''), coalesce(max(o.error), '') from dbos.workflow_output o where o.workflow_uuid = p_subject;
@@ -150,6 +164,18 @@ begin
 end
 $$;
 
+-- pause_step is suspend_workflow for the pause between two tries of a step.
+create or replace function workflow_coordination.pause_step(p_executor text, p_workflow text, p_step integer, p_name text, p_until timestamptz,
+    p_tries jsonb) returns text
+language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
+declare
+    why constant text := workflow_coordination.suspend_workflow(p_executor, p_workflow, p_step, p_name, 'time', p_workflow, '', p_until);
+begin
+    update workflow_coordination.wait a set since = now(), until = p_until, tries = p_tries where a.workflow_id = p_workflow and why = '';
+    return why;
+end
+$$;
+
 -- attend processes a notice for a workflow. It wakes that workflow, and those that wait for it, if
 -- their wait has a result. If the workflow was cancelled, it cancels the descendants. It returns
 -- false if a row was locked, so the notice must be processed again.
@@ -157,16 +183,25 @@ $$;
 create or replace function workflow_coordination.attend(p_workflow text) returns boolean
 language plpgsql set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 declare
-    due text[] := array(
-        select a.workflow_id from workflow_coordination.wait a
-         where (a.subject = p_workflow or a.workflow_id = p_workflow) and workflow_coordination.status_of(a.workflow_id) = 'DELAYED'
-           and not exists (select from workflow_coordination.set_aside s where s.workflow_id = a.workflow_id offset 0)
-           and exists (select from workflow_coordination.answer(a.kind, a.subject, a.topic)));
+    due text[];
+    gathers boolean;
     locked text[];
+    woken text[];
 begin
+    select array_agg(a.workflow_id), bool_or(a.all_of is not null) into due, gathers from workflow_coordination.wait a
+     where (a.subject = p_workflow or a.workflow_id = p_workflow or a.any_of @> array[p_workflow])
+       and workflow_coordination.status_of(a.workflow_id) = 'DELAYED'
+       and not exists (select from workflow_coordination.set_aside s where s.workflow_id = a.workflow_id offset 0)
+       and case when a.any_of is null then exists (select from workflow_coordination.answer(a.kind, a.subject, a.topic))
+                when a.workflow_id = p_workflow then workflow_coordination.first_ended(a.any_of) is not null
+                else workflow_coordination.has_ended(p_workflow) end;
     if due <> '{}' then
         locked := workflow_coordination.lock_work(due, '{DELAYED}');
-        update dbos.workflow_status w set status = 'ENQUEUED', updated_at = extract(epoch from clock_timestamp()) * 1000 where w.workflow_uuid = any (locked);
+        woken := locked;
+        if gathers then
+            woken := array(select id from unnest(locked) id where not workflow_coordination.await_next_child(id));
+        end if;
+        update dbos.workflow_status w set status = 'ENQUEUED', updated_at = extract(epoch from clock_timestamp()) * 1000 where w.workflow_uuid = any (woken);
         if locked <> due then
             return false;
         end if;

@@ -9,7 +9,7 @@ import (
 
 // HTTP returns a client to use in place of app.Worker.HTTP. It opens no connection: handler answers
 // every request, whatever its URL. A failed step is retried after the same response statuses as on
-// a worker. The client has no timeout.
+// a worker, and obeys Retry-After. The client has no timeout.
 func HTTP(handler http.HandlerFunc) *http.Client { return &http.Client{Transport: transport(handler)} }
 
 type transport http.HandlerFunc
@@ -23,5 +23,7 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	defer func() { _ = served.Body.Close() }()
 	t(answer, served)
 	answered(answer.Code)
-	return answer.Result(), nil
+	response := answer.Result()
+	workflow.ObeyRetryAfter(r.Context(), response)
+	return response, nil
 }

@@ -14,7 +14,7 @@
 //
 // Workflows run one at a time, ordered by priority and then by ID. The kit ignores concurrency
 // limits and partitions, so it cannot find races between workflows. It has no quarantine: whatever
-// would make a worker exit, such as a panic, fails the test instead. Calls of the DBOS SDK, such as
+// would cost a workflow an attempt, such as a panic, fails the test instead. Calls of the DBOS SDK, such as
 // dbos.Sleep, return an error that names their replacement.
 package workflowtest
 
@@ -56,6 +56,8 @@ type Kit struct {
 	tries   map[string]int
 	// abort ends the current run, and makes the test fail with the cause.
 	abort context.CancelCauseFunc
+	// running is the ID of the current run's workflow.
+	running string
 }
 
 // store is a journal, together with the operations that the SDK and a client would perform on it.
@@ -114,7 +116,7 @@ func New(t testing.TB, options ...Option) *Kit {
 		Store: k.store, Timing: timing.Production(), Limits: k.limits, Log: event.New(nil), Blame: func(string) {},
 		CheckLease: func(context.Context) (time.Duration, error) { return timing.Production().Lease, nil },
 		Trip: func(reason event.Reason, attrs ...slog.Attr) {
-			k.abort(fmt.Errorf("a worker would end: %s %v", reason, attrs))
+			k.abort(fmt.Errorf("on a worker, it would lose an attempt: %s %v", reason, attrs))
 		},
 	})
 	return k
@@ -124,7 +126,7 @@ func New(t testing.TB, options ...Option) *Kit {
 func (k *Kit) Host() *workflow.Host { return k.host }
 
 // Now returns the kit's time. It moves only in [Kit.Advance], and by the pauses between the tries
-// of a step.
+// of a step, which include those that a Retry-After header asks for.
 func (k *Kit) Now() time.Time { return k.now }
 
 // Advance moves the kit's clock forward by d, without really waiting. Every sleep, timeout,
@@ -223,7 +225,7 @@ func (k *Kit) run(w *journal.Work, try func(string, func() (any, error)) (any, e
 	k.t.Helper()
 	ctx, abort := context.WithCancelCause(k.t.Context())
 	defer abort(nil)
-	k.abort = abort
+	k.abort, k.running = abort, w.ID
 	outcome, steps = k.host.Rehearse(ctx, workflow.Rehearsal{
 		WorkflowID: w.ID, Name: w.Name, Input: w.Input, Clock: &k.now, Try: try, Fail: func(why string) { abort(errors.New(why)) },
 		Queues: k.queues, AllQueues: k.allQueuesKnown,

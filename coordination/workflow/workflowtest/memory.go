@@ -20,6 +20,8 @@ type memory struct {
 	rows      map[string]*row
 	schedules map[string]time.Time
 	keys      map[messageKey]bool
+	// ends numbers the workflows that have ended, in that order.
+	ends map[string]int
 	// commit holds the changes of the open transaction. They are applied at the commit, so the
 	// transaction does not see its own writes.
 	commit []func()
@@ -39,10 +41,13 @@ type row struct {
 	events   map[string]json.RawMessage
 	waits    *journal.Wait
 	end      *journal.Answer
+	// children are those that the workflow waits for, all of them or the first.
+	children []string
+	forAll   bool
 }
 
 func newMemory() *memory {
-	return &memory{rows: map[string]*row{}, schedules: map[string]time.Time{}, keys: map[messageKey]bool{}}
+	return &memory{rows: map[string]*row{}, schedules: map[string]time.Time{}, keys: map[messageKey]bool{}, ends: map[string]int{}}
 }
 
 func (m *memory) Past(_ context.Context, id string) (journal.Past, error) {
@@ -93,7 +98,7 @@ func (m *memory) Record(_ context.Context, id string, step int, record journal.R
 
 func (m *memory) Suspend(_ context.Context, id string, w journal.Wait) error {
 	return m.write(id, func(r *row) {
-		if r.waits = &w; w.Kind != "" {
+		if r.waits, r.children = &w, nil; w.Kind != "" {
 			r.past.Wait = &w
 		}
 	})
@@ -186,7 +191,7 @@ func (m *memory) Cancel(_ context.Context, id string) error {
 }
 
 func (m *memory) cancel(r *row) {
-	r.end = cmp.Or(r.end, &journal.Answer{State: journal.Cancelled})
+	m.finish(r, &journal.Answer{State: journal.Cancelled})
 	for _, child := range m.rows {
 		if child.parent == r.ID {
 			m.cancel(child)
@@ -220,7 +225,7 @@ func (m *memory) Claim(_ context.Context, now time.Time) (_ *journal.Work, next 
 	for _, r := range m.rows {
 		switch {
 		case r.end != nil:
-		case r.waits == nil || passed(r.waits.Until) || m.answer(*r.waits) != nil:
+		case r.waits == nil || passed(r.waits.Until) || m.answer(*r.waits) != nil || m.gathered(r):
 			ready = append(ready, r)
 		default:
 			next = earlier(next, earlier(r.waits.Until, r.deadline))
@@ -239,7 +244,7 @@ func (m *memory) Finish(_ context.Context, id string, outcome journal.Record) er
 	if outcome.Err != nil {
 		end.State = journal.Failed
 	}
-	m.rows[id].end = cmp.Or(m.rows[id].end, end)
+	m.finish(m.rows[id], end)
 	return nil
 }
 

@@ -11,7 +11,8 @@ import "github.com/kesita/platform/coordination/journal"
 // workflow.Transient to test retries.
 //
 // The built-in steps are named "send TOPIC", "receive TOPIC", "set KEY", "get KEY", "start
-// WORKFLOW", "await WORKFLOW", "enqueue WORKFLOW", "cancel", "now" and workflow.SleepStep.
+// WORKFLOW", "await WORKFLOW", "enqueue WORKFLOW", "cancel", "now" and workflow.SleepStep. For
+// workflow.AwaitAll and workflow.AwaitFirst, script the steps of the children.
 func (k *Kit) Script(step string, results ...any) { k.scripts[step] = results }
 
 // ScriptInMemory is like [Kit.Script], but does nothing with the option [OnDatabase]. Use it for
@@ -33,6 +34,7 @@ const (
 	none crash = iota
 	before
 	inside
+	cancelled
 )
 
 // CrashBefore simulates a crash of the worker just before a step with this name is next tried. The
@@ -45,11 +47,17 @@ func (k *Kit) CrashBefore(step string) { k.plan(step, before) }
 // repeated. Use it to test that a step is idempotent.
 func (k *Kit) CrashIn(step string) { k.plan(step, inside) }
 
+// CancelIn cancels the workflow that next tries a step with this name, as that try begins. With
+// workflow.StopOnCancel, the step's function gets a context that has ended. Without it, the function
+// runs as usual. Either way its result is discarded. The test fails at its end if no workflow has
+// reached the step.
+func (k *Kit) CancelIn(step string) { k.plan(step, cancelled) }
+
 func (k *Kit) plan(step string, c crash) {
 	k.crashes[step] = append(k.crashes[step], c)
 	k.t.Cleanup(func() {
 		if len(k.crashes[step]) > 0 {
-			k.t.Errorf("workflowtest: no workflow came to the crash at the step %q", step)
+			k.t.Errorf("workflowtest: no workflow came to the crash or cancellation at the step %q", step)
 		}
 	})
 }
@@ -62,6 +70,11 @@ func (k *Kit) try(step string, body func() (any, error)) (any, error) {
 	}
 	if c == before {
 		return nil, journal.ErrTaken
+	}
+	if c == cancelled {
+		if err := k.store.Transact(k.t.Context(), func(tx journal.Tx) error { return tx.Cancel(k.t.Context(), k.running) }); err != nil {
+			k.abort(err)
+		}
 	}
 	k.tries[step]++
 	out, err := k.play(step, body)

@@ -123,7 +123,7 @@ func aboutOneWorkflow(l line) bool {
 	case event.RecoveryExhausted, event.RecoveryWarning, event.Settlement, event.Stray:
 		return true
 	case event.Workflow:
-		return l.Reason == event.Infrastructure || l.Reason == event.StandingStill || l.Reason == event.Failed
+		return l.Reason == event.Infrastructure || l.Reason == event.StandingStill || l.Reason == event.Failed || l.Reason == event.Panicked
 	case event.Recovery:
 		return l.Reason == event.SuspectReleased || l.Reason == event.Settled
 	case event.Watchdog:

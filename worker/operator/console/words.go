@@ -116,7 +116,7 @@ func moved(action, cause string, lost uuid.UUID) string {
 	case cause == "suspect" && action == "reenqueued":
 		return what + " on probation"
 	case action == "returned":
-		return what + " because " + executor(lost) + " did not run its claim"
+		return what + " because " + executor(lost) + " did not run its claim, or the run panicked"
 	}
 	return what
 }

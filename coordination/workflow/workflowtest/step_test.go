@@ -1,0 +1,78 @@
+package workflowtest_test
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/kesita/platform/coordination/workflow"
+	"github.com/kesita/platform/coordination/workflow/workflowtest"
+)
+
+func TestRetryAfter_LengthensThePauseWithinTheBudget(t *testing.T) {
+	both(t, func(t *testing.T, kit *workflowtest.Kit) {
+		var header func() string
+		client := workflowtest.HTTP(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Retry-After", header())
+			w.WriteHeader(http.StatusServiceUnavailable)
+		})
+		workflow.Register(kit, "post", func(ctx workflow.Context, _ string) (int, error) {
+			return workflow.RunStep(ctx, "post", func(ctx context.Context) (int, error) {
+				request, _ := http.NewRequestWithContext(ctx, http.MethodGet, "https://receiver.example", http.NoBody)
+				response, err := client.Do(request)
+				if err != nil {
+					return 0, err
+				}
+				return 0, errors.Join(errors.New("busy"), response.Body.Close())
+			}, workflow.Tries(3))
+		})
+		const backoff = 750 * time.Millisecond
+		for _, c := range []struct {
+			value, failure string
+			tries          int
+			took           time.Duration
+		}{
+			{"date", "tried 3 times", 3, 10 * time.Minute},
+			{"600", "tried 3 times", 3, 20 * time.Minute},
+			{"1000", "the next try would be due in 16m40s: busy", 2, 30 * time.Minute},
+			{"99999999999999999999", workflow.ErrStepBudget.Error(), 1, 30 * time.Minute},
+			{"-5", "tried 3 times", 3, backoff},
+			{"soon", "tried 3 times", 3, backoff},
+			{"Sun, 06 Nov 1994 08:49:37 GMT", "tried 3 times", 3, backoff},
+		} {
+			header = func() string {
+				if c.value == "date" {
+					return kit.Now().Add(5 * time.Minute).Format(http.TimeFormat)
+				}
+				return c.value
+			}
+			id, began, before := "after "+c.value, kit.Now(), kit.Tries("post")
+			kit.Submit(job("post", id))
+			require.ErrorContains(t, kit.Result(id, nil), c.failure, id)
+			require.Equal(t, c.tries, kit.Tries("post")-before, id)
+			require.Equal(t, c.took, kit.Now().Sub(began), id)
+		}
+	})
+}
+
+func TestCancelIn_EndsTheContextOnlyOfAStepThatAsksForIt(t *testing.T) {
+	both(t, func(t *testing.T, kit *workflowtest.Kit) {
+		ended := map[string]bool{}
+		workflow.Register(kit, "film", func(ctx workflow.Context, id string) (int, error) {
+			options := map[string][]workflow.StepOption{"asks": {workflow.StopOnCancel()}}[id]
+			_, _ = workflow.RunStep(ctx, "render", func(ctx context.Context) (int, error) { ended[id] = ctx.Err() != nil; return 1, nil }, options...)
+			return workflow.RunStep(ctx, "publish", one)
+		})
+		for _, id := range []string{"asks", "does not"} {
+			kit.CancelIn("render")
+			kit.Submit(job("film", id))
+			require.ErrorIs(t, kit.Result(id, nil), workflow.ErrCancelled)
+		}
+		require.Equal(t, map[string]bool{"asks": true, "does not": false}, ended)
+		require.Zero(t, kit.Tries("publish"))
+	})
+}
