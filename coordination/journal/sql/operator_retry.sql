@@ -57,7 +57,8 @@ begin
         select o.function_id as number, o.function_name as name, coalesce(o.error, '') = '' as good from dbos.operation_outputs o
          where o.workflow_uuid = p_workflow and o.function_id >= failed
     )
-    select number, good from rest where not good or (select count(distinct name) from rest) > 1;
+    select number, good from rest where not good or (select count(distinct name) from rest) > 1
+        or number = (select min(number) from rest); -- the checkpoint of AwaitAll has the errors of the children in its result
 end
 $$;
 
