@@ -3,6 +3,7 @@ package coordination
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/kesita/platform/coordination/event"
+	"github.com/kesita/platform/coordination/internal/closures"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
@@ -29,6 +31,9 @@ func (r *Runtime) declare(ctx context.Context) (queues []string, err error) {
 		return nil, err
 	}
 	if err := r.lease.Announce(ctx, r.host.Names()); err != nil {
+		return nil, err
+	}
+	if err := r.noteClosures(ctx); err != nil {
 		return nil, err
 	}
 	if err := r.journal.AcceptHandovers(ctx); err != nil {
@@ -66,8 +71,8 @@ func (r *Runtime) declare(ctx context.Context) (queues []string, err error) {
 	return queues, nil
 }
 
-// declareRole records the schedules that the worker fires, its retention period, and whether it is
-// kept for earlier work.
+// declareRole records the schedules that the worker fires, its retention period, and whether it
+// moves earlier work or is kept for it.
 func (r *Runtime) declareRole(ctx context.Context) error {
 	var schedules []string
 	var definitions []journal.ScheduleDefinition
@@ -80,7 +85,23 @@ func (r *Runtime) declareRole(ctx context.Context) error {
 	if err := r.journal.DefineSchedules(ctx, definitions); err != nil {
 		return err
 	}
+	if r.movesWork() {
+		if err := r.journal.NoteMoves(ctx, r.settings.Replay.Kept, nil); err != nil {
+			return err
+		}
+	}
 	return r.journal.DeclareRole(ctx, r.settings.Earlier)
+}
+
+// noteClosures records this build's anonymous functions, so that the replay check of a later build can tell
+// whether their numbers have shifted.
+func (r *Runtime) noteClosures(ctx context.Context) error {
+	var functions []string
+	for _, w := range dbos.ListRegisteredWorkflows(r.sdk) {
+		functions = append(functions, w.FQN)
+	}
+	record, _ := json.Marshal(closures.OfApplication(functions)) // names and numbers
+	return r.journal.NoteClosures(ctx, record)
 }
 
 // retention returns how long this worker keeps finished workflows.

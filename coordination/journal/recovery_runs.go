@@ -64,3 +64,21 @@ func (j *Journal) WasPutBack(ctx context.Context, workflowID string, step int) (
 	}
 	return was, nil
 }
+
+// MayEndEarly reports whether a workflow may end although it has not reached the checkpoint of step. It may if the
+// same executable recorded that checkpoint, because the code has then not changed, and if an operator has just
+// retried it while it was parked.
+func (j *Journal) MayEndEarly(ctx context.Context, workflowID string, step int) (may bool, err error) {
+	if err := j.control.QueryRow(ctx, runsQueries.Get("may_end_early"), j.executor, workflowID, step, executable()).Scan(&may); err != nil {
+		return false, fmt.Errorf("read moves of %s: %w", workflowID, err)
+	}
+	return may, nil
+}
+
+// Awaited reports whether a workflow has ever been quarantined, and whether a wait for it would end at once.
+func (j *Journal) Awaited(ctx context.Context, workflowID string) (quarantined, ended bool, err error) {
+	if err := j.control.QueryRow(ctx, runsQueries.Get("awaited"), workflowID).Scan(&quarantined, &ended); err != nil {
+		return false, false, fmt.Errorf("read moves of %s: %w", workflowID, err)
+	}
+	return quarantined, ended, nil
+}

@@ -3,10 +3,12 @@ package replay
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/internal/variables"
 )
 
 // atOnce is how many workflows are replayed at the same time. Each has its whole history in memory.
@@ -34,8 +36,8 @@ type Mover func(ctx context.Context, w journal.Versioned, mark string) (journal.
 type Survey struct {
 	Checker *Checker
 	Journal *journal.Journal
-	// AcceptDoubts lets a doubtful workflow count as fitting.
-	AcceptDoubts bool
+	// AcceptDoubts lets a workflow count as fitting if it has no other doubts.
+	AcceptDoubts variables.Doubts
 	// Move is called for each workflow that fits. It may be nil.
 	Move Mover
 
@@ -44,19 +46,28 @@ type Survey struct {
 
 // Accepts reports whether a workflow with this Result may run on this code.
 func (s Survey) Accepts(r Result) bool {
-	return r.Verdict == Fits || r.Verdict == Doubtful && s.AcceptDoubts
+	return r.Verdict == Fits || r.Verdict == Doubtful && s.AcceptDoubts.Has(r.Doubts)
 }
 
 // Run returns the findings in the order of the list. It leaves out the workflows that have ended meanwhile.
 // After an error, it returns those that it has so far.
 func (s Survey) Run(ctx context.Context, list []journal.Versioned) ([]Finding, error) {
+	for _, w := range list {
+		s.Checker.answers.Delete(workersOf{w.Version}) // the version may have had further workers since the last run
+	}
 	findings := make([]Finding, len(list))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(atOnce)
 	s.turns = make(chan struct{}, connections)
+	last := new(sync.WaitGroup)
 	for i, w := range list {
+		before, own := last, new(sync.WaitGroup)
+		own.Add(1)
+		last = own
 		group.Go(func() (err error) {
-			findings[i], err = s.one(ctx, w)
+			defer own.Done()
+			defer before.Wait()
+			findings[i], err = s.one(ctx, w, before.Wait)
 			return err
 		})
 	}
@@ -64,8 +75,9 @@ func (s Survey) Run(ctx context.Context, list []journal.Versioned) ([]Finding, e
 	return slices.DeleteFunc(findings, func(f Finding) bool { return f.Verdict == "" }), err
 }
 
-// one checks and moves one workflow. If its history grows in between, it tries again.
-func (s Survey) one(ctx context.Context, w journal.Versioned) (f Finding, err error) {
+// one checks and moves one workflow. If its history grows in between, it tries again. awaitEarlier
+// keeps the moves in the order of the list, because a workflow can be claimed as soon as it has moved.
+func (s Survey) one(ctx context.Context, w journal.Versioned, awaitEarlier func()) (f Finding, err error) {
 	const tries = 3
 	for range tries {
 		s.turns <- struct{}{}
@@ -82,6 +94,7 @@ func (s Survey) one(ctx context.Context, w journal.Versioned) (f Finding, err er
 		if s.Move == nil || !s.Accepts(f.Result) {
 			break
 		}
+		awaitEarlier()
 		s.turns <- struct{}{}
 		f.Move, err = s.Move(ctx, w, f.Mark)
 		<-s.turns

@@ -1,8 +1,10 @@
 package runfence
 
 import (
+	"context"
 	"errors"
 	"net"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -37,11 +39,18 @@ func HearWarnings(config *pgconn.Config) {
 
 // begins notes what a use of one of the application's connections may do. It is noted at its start, because its end
 // may come only after the check of the runs, and again at its end, because that is when it commits.
-func (t Tracer) begins(conn *pgx.Conn, e effect) {
+// It returns the context for that use, which is refused if Fence.Bar forbids it.
+func (t Tracer) begins(ctx context.Context, conn *pgx.Conn, e effect, statements ...string) context.Context {
+	if e == writes {
+		if strict := t.Writes.bar(); strict != nil && (isClosed(strict) || slices.ContainsFunc(statements, evidentWrite.MatchString)) {
+			return Refuse(ctx)
+		}
+	}
 	if t.Writes != nil {
 		conn.PgConn().CustomData()[effectKey] = e
 		t.noteEffect(conn, e)
 	}
+	return ctx
 }
 
 // ends must be called before the connection is separated from its run.

@@ -1,6 +1,7 @@
 package undocumented
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"hash/maphash"
@@ -96,7 +97,7 @@ func start(ctx dbos.Context, _ bool) (bool, error) {
 // Begin returns a context that has the values of ctx and the SDK's state of a new run with these options.
 func (s *Sandbox) Begin(ctx context.Context, options ...dbos.WorkflowOption) (context.Context, error) {
 	started := make(chan context.Context, 1)
-	starter := s.detach(context.WithValue(context.WithoutCancel(ctx), startKey{}, started), s.starter, func(sql string, args []any) dbos.Row {
+	starter := s.detach(context.WithValue(context.WithoutCancel(ctx), startKey{}, started), s.starter, func(_ context.Context, sql string, args []any) dbos.Row {
 		for _, table := range []string{"workflow_status", "workflow_input"} {
 			if row := inserted(table, sql, args); row != nil {
 				return row.Answer(sql)
@@ -120,25 +121,33 @@ func (s *Sandbox) Begin(ctx context.Context, options ...dbos.WorkflowOption) (co
 }
 
 // Journal is what a replay reads in place of the database. Its methods run on the goroutines of the
-// workflow, and may block or end them.
+// workflow, and may block them.
 type Journal interface {
-	// Checkpoint returns the checkpoint of a step. If it returned nil, the step would run.
+	// Checkpoint returns the checkpoint of a step. If it returned nil, the step would run, except that the GetResult of
+	// a handle goes on to Await.
 	Checkpoint(step int) Row
+	// Await returns the error of such a wait. timed says that it has a timeout.
+	Await(awaited string, timed bool) error
 	// Patch returns the checkpoint by which dbos.Patch decides: the one at this step, or else any later
 	// one. It may return nil.
 	Patch(step int) Row
 	// Other is called for any other statement, which then fails.
 	Other()
+	// NoQueue is called when the SDK refuses to start a child, because dbos.WithQueue was given nil.
+	NoQueue(step int, child string)
 }
 
 // Enter returns the context for an Entry. state comes from Begin, or is derived from its result.
 func (s *Sandbox) Enter(state context.Context, journal Journal) dbos.Context {
-	return s.detach(state, s.sdk, func(sql string, args []any) dbos.Row {
+	entered := s.detach(state, s.sdk, func(ctx context.Context, sql string, args []any) dbos.Row {
 		reads := func(table string) bool { return strings.HasPrefix(sql, "SELECT ") && strings.Contains(sql, "."+table) }
 		_, numbered := argument[any](args, 1).(int)
 		switch step := argument[int](args, 1); {
 		case reads("workflow_status") && strings.HasPrefix(sql, "SELECT status FROM ") && len(args) == 1:
 			return Row{"status": dbos.WorkflowStatusPending}.Answer(sql)
+		case PolledWorkflow(sql, args) != "":
+			_, timed := ctx.Deadline()
+			return failedRow{journal.Await(argument[string](args, 0), timed)}
 		case !reads("operation_outputs") || len(args) != 2 || !numbered:
 			journal.Other()
 			return nil
@@ -148,6 +157,34 @@ func (s *Sandbox) Enter(state context.Context, journal Journal) dbos.Context {
 			return journal.Checkpoint(step).Answer(sql)
 		}
 	})
+	*fieldOf[*slog.Logger](entered, "logger") = slog.New(queueWatch{slog.DiscardHandler, entered, journal})
+	return entered
+}
+
+// queueWatch calls Journal.NoQueue. It relies on the texts of one log message and one error. If they changed,
+// such a workflow would be a misfit.
+type queueWatch struct {
+	slog.Handler
+	run     dbos.Context
+	journal Journal
+}
+
+func (queueWatch) Enabled(_ context.Context, level slog.Level) bool { return level == slog.LevelError }
+
+func (w queueWatch) Handle(_ context.Context, record slog.Record) error {
+	attrs := map[string]string{}
+	for a := range record.Attrs {
+		attrs[a.Key] = a.Value.String()
+	}
+	if record.Message != "invalid workflow options" || !strings.Contains(attrs["error"], "queue cannot be nil") {
+		return nil
+	}
+	for _, child := range dbos.ListRegisteredWorkflows(w.run) {
+		if last, err := w.run.GetStepID(); err == nil && child.FQN == attrs["workflow_name"] {
+			w.journal.NoQueue(last+1, cmp.Or(child.Name, child.FQN))
+		}
+	}
+	return nil
 }
 
 var callSiteSeed = maphash.MakeSeed() //nolint:gochecknoglobals // constant

@@ -97,12 +97,13 @@ begin
                         'submit_or_replace', 'read_outcome', 'list_versions', 'list_sdk_workflows')
                        and not exists (select from workflow_coordination.allowed a where (a.login, a.object, a.privileges) = (l.kind, 'workflows', 'none'))
                     or l.kind = 'worker' and p.proname in ('register_executor', 'renew_executor', 'release_executor', 'check_lease',
-                        'note_service', 'note_sdk_workflows', 'await_turn', 'keep_turn', 'is_queue_full', 'note_phase', 'look_at_peers', 'recover_vanished',
+                        'note_service', 'note_sdk_workflows', 'note_closures', 'await_turn', 'keep_turn', 'is_queue_full', 'note_phase', 'look_at_peers', 'recover_vanished',
                         'rejoin_executor', 'check_runs', 'note_silence', 'quiet_sessions', 'hear_peers', 'expire_silent',
                         'lost_sessions', 'blocking_executors', 'end_sessions', 'verify_guards', 'install_journal_guards', 'guard_partitions', 'recovery_candidates', 'note_executor',
                         'recover_executor', 'remove_probe', 'return_set_aside', 'own_claims', 'return_claim', 'observe_queues', 'limit_queues',
                         'note_failure', 'note_slow_steps', 'note_waits', 'note_attempt_limits', 'wake_sleepers', 'next_due',
                         'park_misfit', 'history_mark', 'move_to_version', 'accept_handovers', 'take_handovers', 'confirm_handovers', 'hand_back',
+                        'has_successor', 'note_sdk_process', 'note_moves',
                         'read_past', 'read_history', 'read_checkpoints', 'parts', 'stored', 'finish_workflow', 'continue_workflow', 'record_step', 'raise_unrecorded',
                         'read_histories', 'record_steps', 'finish_workflows', 'pause_step', 'await_children',
                         'start_workflow', 'set_event', 'take_answer', 'suspend_workflow', 'attend_notices', 'pass_schedule', 'declare_executor', 'declare_role',
