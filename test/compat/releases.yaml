@@ -120,6 +120,8 @@
       "corpus: workflow_coordination.quarantine or one of its columns is gone": *moved
 
 # Commits between these releases whose databases have formats of their own. `make compat FORMATS=1` adds them to the data check.
+- commit: 8d440a064dba53db0d29226f977b1b34d978d059 # coordination schema 9
+  checks: [formats]
 - commit: 1b4ab38795d6b6fb91cb91d4c18a733c94eab043 # coordination schema 8
   checks: [formats]
 - commit: 764a9c088196e2d983c3338a2328949d59760406 # coordination schema 6

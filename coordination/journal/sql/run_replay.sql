@@ -150,7 +150,7 @@ begin
 end
 $$;
 
--- Only workers from before schema version 9 call this form.
+-- Only workers from before schema version 10 call this form.
 create or replace function workflow_coordination.continue_workflow(p_executor text, p_application text, p_workflow text, p_input text,
     p_name text, p_output text) returns text
 language sql security definer set search_path = pg_catalog, pg_temp as $$
