@@ -61,7 +61,7 @@ func readinessLines() []Line {
 		unready(FenceRefused, "the watchdog ends it"),
 		unready(CheckpointFailed, "the watchdog ends it"),
 		unready(StepOverBudget, "the watchdog ends it"),
-		unready(Panicked, "the watchdog ends it"),
+		unready(Panicked, "the watchdog ends a worker of an earlier release"),
 		{Readiness, HealthUnserved, slog.LevelError, "the health listener ended; the worker stops"},
 	}
 }
@@ -108,7 +108,7 @@ func watchdogLines() []Line {
 		verdict(FenceRefused, "the fence refused a write"),
 		verdict(CheckpointFailed, "a checkpoint could not be written"),
 		verdict(StepOverBudget, "a step ignored the end of its budget"),
-		verdict(Panicked, "a workflow panicked; the panic's text is withheld"),
+		verdict(Panicked, "a workflow panicked on a worker of an earlier release"),
 	}
 }
 
@@ -146,11 +146,13 @@ func workflowLines() []Line {
 	return []Line{
 		{Workflow, Infrastructure, slog.LevelWarn, "a step is tried again after a fault of the platform"},
 		{Workflow, StepRetried, slog.LevelWarn, "a step is tried again after a fault of another system"},
+		{Workflow, Panicked, slog.LevelWarn, "a workflow panicked and loses an attempt; the line has the stack, but not the panic's text"},
 		{Workflow, Failed, slog.LevelWarn, "a workflow failed; the line has its step and the fault"},
 		{Workflow, CodeChanged, slog.LevelWarn, "a workflow's checkpoints do not fit this code; the line has the step"},
 		{Workflow, HistoryLong, slog.LevelWarn, "a workflow's history has used another quarter of its limit; it should call `workflow.Continue`"},
 		{Workflow, QueueUnknown, slog.LevelWarn, "a workflow put work on a queue that no worker has registered; it waits until one does"},
 		{Workflow, StandingStill, slog.LevelError, "a workflow's code hangs between two steps, or in a step of a plain DBOS workflow"},
+		{Workflow, MessagesUnread, slog.LevelWarn, "a workflow has ended without reading all its messages; the line has their number and their topics"},
 		{Workflow, TickSkipped, slog.LevelInfo, "a schedule dropped a tick; the line has the run that has not ended"},
 		{Workflow, SchedulesCollide, slog.LevelWarn, "two schedules of one workflow have different queues and a tick in common, which only one queue gets; give one a name"},
 		{Workflow, SDK, slog.LevelWarn, "the SDK wrote a warning or an error"},

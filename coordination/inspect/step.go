@@ -57,7 +57,7 @@ func inStep(step *journal.SlowStep, now time.Time) diagnosis {
 	}
 	if step.Fault != "" {
 		a.why += "; last fault: " + step.Fault
-		a.remedy = "fix that fault; the step is retried until its tries or its budget are used up"
+		a.remedy = retriedUntil
 	}
 	if step.CalledAt != nil {
 		a.why += fmt.Sprintf("; its call to %s has had no answer for %s", step.Host, now.Sub(*step.CalledAt).Round(time.Second))
@@ -69,6 +69,8 @@ func inStep(step *journal.SlowStep, now time.Time) diagnosis {
 	}
 	return a
 }
+
+const retriedUntil = "fix that fault; the step is retried until its tries or its budget are used up"
 
 const endSession = "if that session was left open by mistake, end it:"
 
@@ -87,6 +89,11 @@ func failed(s *journal.Situation) diagnosis {
 	a.why += ": " + cmp.Or(s.Failure.Fault, "an error of the service, which kesita explain shows")
 	if fork := s.Workflow.Fork; fork != "" {
 		a.remedy, a.command = "it has been forked, so a retry would do its work twice; see the fork:", "kesita explain "+quote(fork)
+		return a
+	}
+	if n := len(s.Checkpoints); n > 0 && s.Failure.Step == "" {
+		a.remedy = "no step failed, so a retry repeats none, and helps only once the code has changed; to run a step again, fork at that step, such as the last:"
+		a.command = fmt.Sprintf("kesita workflows fork --step %d %s", s.Checkpoints[n-1].Number, quote(s.ID))
 		return a
 	}
 	return withNewDeadline(s, a)

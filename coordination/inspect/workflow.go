@@ -3,6 +3,7 @@ package inspect
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -118,7 +119,7 @@ func explain(workflowID string, s *journal.Situation) Explanation {
 		Checkpoints: len(s.Checkpoints), Steps: []Step{}, SubmittedAt: &w.SubmittedAt, ClaimedAt: w.ClaimedAt,
 		FinishedAt: w.FinishedAt, Deadline: w.Deadline, Now: w.Now, Holders: s.Holders, Takeovers: s.Takeovers, Failure: s.Failure,
 	}
-	if e.Lease == "live" {
+	if e.Lease == "live" && !s.Delayed {
 		e.Running = s.Running
 	}
 	for _, c := range s.Checkpoints[max(0, len(s.Checkpoints)-shownSteps):] {
@@ -126,6 +127,9 @@ func explain(workflowID string, s *journal.Situation) Explanation {
 	}
 	a := diagnose(s)
 	e.Cause, e.Why, e.Until, e.Move, e.Command = a.cause, a.why, a.until, a.remedy, a.command
+	if s.Unread.Messages > 0 {
+		e.Why += fmt.Sprintf("; messages that it left unread: %d, on the topics %q", s.Unread.Messages, s.Unread.Topics)
+	}
 	return e
 }
 

@@ -22,7 +22,8 @@ var (
 	// ErrNotFound reports that no workflow has the ID. A finished workflow is deleted after the
 	// service's retention period, by default 30 days.
 	ErrNotFound = journal.ErrNotFound
-	// ErrEnded reports that a message was not sent, because the receiving workflow has ended.
+	// ErrEnded reports that a message was not sent, because the receiving workflow has ended, or
+	// has closed the topic; see [ReceiveOrClose].
 	ErrEnded = journal.ErrEnded
 	// ErrTimeout reports that no message or event arrived before the timeout.
 	ErrTimeout = errors.New("nothing came in time")
@@ -40,7 +41,7 @@ var (
 type RequestError = journal.RequestError
 
 // Final marks a step's error as permanent, so that the step fails at once instead of being retried.
-// The mark has no effect on a temporary database error, which is always retried. Final(nil) is nil.
+// The mark has no effect on a deadlock, a conflict or an outage of the database. Final(nil) is nil.
 func Final(err error) error { return mark(err, true) }
 
 // Transient marks a step's error as temporary, so that the step is retried after a pause, within

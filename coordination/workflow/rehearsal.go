@@ -36,6 +36,8 @@ func (h *Host) Rehearse(ctx context.Context, rehearsal Rehearsal) (outcome *jour
 		rehearsal.Fail("no workflow is registered as " + rehearsal.Name)
 		return nil, 0
 	}
+	h.setSealed(true) // the kit has no launch, but a workflow runs only after one
+	defer h.setSealed(false)
 	r := &run{Run: Run{WorkflowID: rehearsal.WorkflowID}, host: h, name: rehearsal.Name, rehearsal: &rehearsal}
 	r.sdk = newKitContext(context.WithValue(ctx, runKey{}, r))
 	out, err := fn(r, rehearsal.Input)
@@ -58,7 +60,12 @@ func scripted[R any](r *run, name string, fn func(context.Context) (R, error)) f
 		return fn
 	}
 	return func(ctx context.Context) (R, error) {
-		result, err := r.rehearsal.Try(name, func() (any, error) { return fn(ctx) })
+		result, err := r.rehearsal.Try(name, func() (any, error) {
+			if poll, stops := ctx.Value(pollKey{}).(func()); stops {
+				poll()
+			}
+			return fn(ctx)
+		})
 		out, fits := result.(R)
 		if !fits && result != nil {
 			r.rehearsal.Fail(fmt.Sprintf("the step %s returns %T, its script %T", name, out, result))

@@ -53,6 +53,8 @@ type run struct {
 	// when it is ended.
 	fence      *runfence.Run
 	fenceEnded chan struct{}
+	// panicked is set if a panic has ended the run.
+	panicked atomic.Bool
 
 	// The remaining fields are used only by the workflow's goroutine.
 	sdk   Context
@@ -75,6 +77,8 @@ type run struct {
 	skipped int
 	// continued is how often the workflow has called Continue.
 	continued int64
+	// timedOut is the last Receive that timed out, or nil.
+	timedOut *journal.Wait
 	// claimChecked is when the journal last confirmed the run's claim.
 	claimChecked time.Time
 	rehearsal    *Rehearsal

@@ -33,6 +33,37 @@
       coordination/event.MultixactMembers is new: *signal
       coordination/inspect.UnendableSession is new: &check Each check of doctor has a constant, and the console goes by it.
       coordination/inspect.MultixactMembers is new: *check
+      coordination/event.MessagesUnread is new: *signal
+      coordination/journal.Journal.SearchUnread is new: &tables Packages coordination, inspect and operator need it, and only package journal knows the tables of DBOS.
+      coordination/journal.Unread is new: *tables
+      coordination/journal.Unread.Messages is new: *tables
+      coordination/journal.Unread.Topics is new: *tables
+      coordination/journal.Situation.Unread is new: *tables
+      coordination/journal.QueueLimit.Open is new: *tables
+      coordination/journal.QueueLimit.Period is new: *tables
+      coordination/journal.QueueLimit.Starts is new: *tables
+      coordination/journal.QueueRoom.OpenLimit is new: *tables
+      coordination/journal.QueueRoom.OpenUsed is new: *tables
+      coordination/journal.Fork.Check is new: *tables
+      coordination/journal.Operator.RetryDoubts is new: *tables
+      coordination/journal.SubmitOrReplace is new: &kit Package workflow and its test kit reach the journal through it.
+      coordination/journal.Request.EncodeWithKey is new: *kit
+      coordination/journal.Wait.Closes is new: *kit
+      coordination/journal.Manual.ClaimIf is new: *kit
+      coordination/journal.Work.Partition is new: *kit
+      coordination/journal.Work.Queue is new: *kit
+      coordination/journal.ForTime is new: &store Package workflow and the test kit reach the journal only through these types.
+      coordination/journal.Wait.Tries is new: *store
+      coordination/journal.Tries is new: *store
+      coordination/journal.Tries.Begun is new: *store
+      coordination/journal.Tries.Counted is new: *store
+      coordination/journal.Tries.Backoff is new: *store
+      coordination/journal.Tries.Spent is new: *store
+      coordination/journal.Tries.Fault is new: *store
+      coordination/journal.Gatherer is new: *store
+      coordination/journal.Gatherer.AwaitChildren is new: *store
+      coordination/journal.Gatherer.Results is new: *store
+      coordination/journal.Situation.CancelledRuns is new: Package inspect explains a workflow from its Situation.
       coordination/timing.QuickSearch is new: Package dispatch needs it, and all durations are in package timing.
       coordination/timing.GuardRemoval is new: &duration Package migrate needs it, and all durations are in package timing.
       coordination/timing.LongestFreeze is new: *duration
@@ -89,6 +120,8 @@
       "corpus: workflow_coordination.quarantine or one of its columns is gone": *moved
 
 # Commits between these releases whose databases have formats of their own. `make compat FORMATS=1` adds them to the data check.
+- commit: 8d440a064dba53db0d29226f977b1b34d978d059 # coordination schema 9
+  checks: [formats]
 - commit: 1b4ab38795d6b6fb91cb91d4c18a733c94eab043 # coordination schema 8
   checks: [formats]
 - commit: 764a9c088196e2d983c3338a2328949d59760406 # coordination schema 6
