@@ -27,7 +27,7 @@ resource "kubernetes_service_v1" "this" {
 
 # The Service ignores changes of this annotation, including those that the caller makes.
 resource "kubernetes_annotations" "endpoint_groups" {
-  count = contains(keys(try(var.expose.annotations, {})), "cloud.google.com/neg") ? 1 : 0
+  count = var.expose == null ? 0 : contains(keys(var.expose.annotations), "cloud.google.com/neg") ? 1 : 0
 
   api_version = "v1"
   kind        = "Service"

@@ -200,3 +200,16 @@ func TestKubernetes_APlanLeavesGKEsAnnotationsOnTheServices(t *testing.T) {
 			after[service](t, plan, "kubernetes_service_v1")[0].Metadata[0].Annotations, folder)
 	}
 }
+
+func TestKubernetes_AnAnnotationOfTheServiceMayComeFromAnotherResource(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.write(t, "caller/main.tf", `resource "terraform_data" "other" {}
+		module "workers" {
+			source = "../`+kubernetesWorker+`"
+			expose = { annotations = { "cloud.google.com/backend-config" = terraform_data.other.id } }
+			`+read(t, kubernetesWorker+valuesFile)+"}\n")
+	plan := b.plan(t, "caller")
+	assert.Len(t, after[struct{}](t, plan, "kubernetes_service_v1"), 1)
+	assert.Empty(t, after[struct{}](t, plan, "kubernetes_annotations"))
+}
