@@ -12,10 +12,15 @@ locals {
     { for name in var.previous_installation[*] : "KESITA_PREVIOUS_INSTALLATION" => name },
   )
 
+  # verify_host is hashed only when it is false, so that the default does not rename an existing Job.
+  hashed_database = merge(var.database, {
+    certificate_authority = one([for authority in local.authority : { for key, value in authority : key => value if key != "verify_host" || !authority.verify_host }])
+  })
+
   # A Job runs once and cannot be changed, so whatever should run it again is part of its name. A new image of an adopted application
   # does, because its last release may have created tables that have no guard yet.
   migration_hash = substr(sha256(jsonencode([
-    var.migration, var.database, local.default_migration_args, local.installation_variables, var.secrets_revision,
+    var.migration, local.hashed_database, local.default_migration_args, local.installation_variables, var.secrets_revision,
     var.adopted == null ? null : var.image,
   ])), 0, 8)
 }

@@ -105,6 +105,24 @@ run "a_private_authority_reaches_the_workers_and_the_migration" {
     condition     = strcontains(one([for env in kubernetes_deployment_v1.this.spec[0].template[0].spec[0].container[0].env : env.value if env.name == "DATABASE_URL"]), "@db:6432/")
     error_message = "the port is used"
   }
+
+  assert {
+    condition     = kubernetes_job_v1.migration[0].metadata[0].generate_name == "shop-orders-migration-8c315671-"
+    error_message = "the Job has the name that released modules gave it, so an upgrade does not replace it"
+  }
+}
+
+run "switching_verify_host_off_migrates_again" {
+  command = plan
+
+  variables {
+    database = { host = "db", name = "orders", worker = "orders_worker", port = 6432, certificate_authority = { secret = "authority", key = "root.pem", verify_host = false } }
+  }
+
+  assert {
+    condition     = kubernetes_job_v1.migration[0].metadata[0].generate_name != "shop-orders-migration-8c315671-"
+    error_message = "the Job has another name"
+  }
 }
 
 run "a_new_secrets_revision_migrates_again" {
