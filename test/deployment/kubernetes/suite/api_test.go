@@ -28,9 +28,10 @@ import (
 
 // kubernetes is the cluster that KUBECONFIG names. The suite reaches pods only through its API, so it needs no route to them.
 type kubernetes struct {
-	program string // kubectl
-	api     *http.Client
-	token   string // of the fixtures
+	program    string // kubectl
+	kubeconfig string
+	api        *http.Client
+	token      string // of the fixtures
 
 	// prepare and startAgents set these.
 	digests      release.Digests
@@ -39,19 +40,27 @@ type kubernetes struct {
 	agents       string            // the namespace of the agents
 }
 
-// connect starts kubectl proxy on a private socket. It handles every kind of login, and polling through it starts no process.
 func connect(t *testing.T) *kubernetes {
 	program, err := tools.Find("kubectl")
 	require.NoError(t, err)
-	socket := filepath.Join(*folder, "api")
-	child.Start(t, exec.Command(program, "proxy", "--unix-socket", socket))
-	c := &kubernetes{program: program, token: rand.Text(), api: &http.Client{Transport: &http.Transport{
+	return (&kubernetes{program: program, token: rand.Text()}).as(t, os.Getenv("KUBECONFIG"))
+}
+
+// as returns the cluster as the user of a kubeconfig sees it. It starts kubectl proxy on a private socket, which handles every kind of
+// login, and polling through it starts no process.
+func (c *kubernetes) as(t *testing.T, kubeconfig string) *kubernetes {
+	seen := *c
+	socket := filepath.Join(*folder, "api-"+rand.Text()[:5])
+	proxy := exec.Command(c.program, "proxy", "--unix-socket", socket)
+	proxy.Env = append(os.Environ(), "KUBECONFIG="+kubeconfig)
+	child.Start(t, proxy)
+	seen.kubeconfig, seen.api = kubeconfig, &http.Client{Transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "unix", socket)
 		},
-	}}}
-	scenario.Await(t, "the API answers", func() bool { _, err := c.try(t, http.MethodGet, "/version"); return err == nil })
-	return c
+	}}
+	scenario.Await(t, "the API answers", func() bool { _, err := seen.try(t, http.MethodGet, "/version"); return err == nil })
+	return &seen
 }
 
 // prepare chooses the node of the fixtures, and reads the digests of the suite's images.
@@ -119,7 +128,7 @@ func list[T any](t *testing.T, c *kubernetes, path, selector string) []T {
 // tryKubectl runs kubectl, and returns all that it printed.
 func (c *kubernetes) tryKubectl(input string, args ...string) (string, error) {
 	command := exec.Command(c.program, args...)
-	command.Stdin = strings.NewReader(input)
+	command.Env, command.Stdin = append(os.Environ(), "KUBECONFIG="+c.kubeconfig), strings.NewReader(input)
 	said, err := command.CombinedOutput()
 	return string(said), err
 }
@@ -133,7 +142,7 @@ func (c *kubernetes) kubectl(t *testing.T, args ...string) {
 func (c *kubernetes) output(t *testing.T, args ...string) string {
 	var problems strings.Builder
 	command := exec.CommandContext(t.Context(), c.program, args...)
-	command.Stderr = &problems
+	command.Env, command.Stderr = append(os.Environ(), "KUBECONFIG="+c.kubeconfig), &problems
 	out, err := command.Output()
 	require.NoError(t, err, "kubectl %s: %s", args, &problems)
 	return strings.TrimSpace(string(out))

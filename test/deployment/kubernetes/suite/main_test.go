@@ -181,9 +181,13 @@ func testOwn(t *testing.T, c *kubernetes) *evidence {
 	return s.verifyOwn(t, asked, chosen)
 }
 
-// testDeployed runs the shared scenarios, but for the restart of a database server that the suite does not control.
+// deployedSteps are the shared scenarios, but for the restart of a database server that the suite does not control.
+func deployedSteps() []step {
+	return slices.DeleteFunc(sharedSteps(), func(s step) bool { return s.Name == scenario.RestartsTheDatabase })
+}
+
 func testDeployed(t *testing.T, c *kubernetes) *evidence {
-	steps := slices.DeleteFunc(sharedSteps(), func(s step) bool { return s.Name == scenario.RestartsTheDatabase })
+	steps := deployedSteps()
 	requireAChoice(t, names(steps))
 	seen := expect(t, root, names(steps))
 	s := c.deployedSite(t, filepath.Join(root, stagingRoot)).open(t, os.Getenv("SOURCE"))

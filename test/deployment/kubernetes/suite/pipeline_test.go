@@ -41,6 +41,7 @@ func TestPipeline(t *testing.T) {
 // pipeline is a repository whose workflows deploy to a staging and a production in the cluster.
 type pipeline struct {
 	*actions.Repository
+	// The tests see staging as its user, and production as the administrator.
 	staging, production *site
 	// state is the namespace of production's state.
 	state       string
@@ -57,11 +58,14 @@ func (c *kubernetes) setUpPipeline(t *testing.T) *pipeline {
 	p := &pipeline{Repository: actions.New(t, root, filepath.Join(*folder, "kesita"), release.PlatformKubernetes)}
 	p.Copy(t, "modules infra/kubernetes 'environments/kubernetes/*.tf'")
 
-	p.staging = c.surround(t, "staging", "product", "corpus")
+	staging := c.surround(t, "staging", "product", "corpus")
 	state := c.createNamespace(t, "staging-state", "restricted")
 	p.stagingUser = c.newUser(t, state, "staging")
-	p.staging.grant(t, state, parts{p.stagingUser, p.stagingUser, p.stagingUser}, "product", "corpus")
-	p.staging.writeFoundation(t, filepath.Join(p.Root, stagingRoot), state, p.staging.bundledServices(nil))
+	staging.grant(t, state, parts{p.stagingUser, p.stagingUser, p.stagingUser}, "product", "corpus")
+	staging.writeFoundation(t, filepath.Join(p.Root, stagingRoot), state, staging.bundledServices(nil))
+	restricted := *staging
+	restricted.kubernetes = c.as(t, p.stagingUser.kubeconfig)
+	p.staging = &restricted
 
 	p.production = c.newSite(t, "production")
 	p.production.nameless = true
@@ -89,9 +93,9 @@ func (p *pipeline) propose(t *testing.T, build int) {
 	p.Run(t, "staging/build", "main")
 	clone, _ := p.Run(t, "staging/deploy", "main")
 
-	// The job verify would start this suite once more. Two of its scenarios make the report instead.
-	steps := slices.DeleteFunc(sharedSteps(), func(s step) bool {
-		return s.Name != "TheReleaseRunsAsItIsConfigured" && s.Name != "BothServicesDoTheirWork"
+	// The job verify would start this suite once more, so its scenarios run here. After the first build, two of them make the report.
+	steps := slices.DeleteFunc(deployedSteps(), func(s step) bool {
+		return build > 1 && s.Name != "TheReleaseRunsAsItIsConfigured" && s.Name != "BothServicesDoTheirWork"
 	})
 	p.staging.options = p.stagingUser.in(filepath.Join(clone, stagingRoot))
 	p.staging.inspect(t)
