@@ -54,6 +54,7 @@ func TestReplayCheck_AWriteThatComesWithASchemaChangeFails(t *testing.T) {
 		`create table shop.archive as with moved as (delete from shop.orders returning *) select * from moved`,
 		`CREATE UNLOGGED TABLE shop."batch 7" (id) AS VALUES ('a')`,
 		`do $$ begin create table if not exists t (); update shop.orders set (id, amount) = ('a', 1); end $$`,
+		`do $$ begin perform pg_advisory_xact_lock(1); create table if not exists t (); perform shop.seed(); end $$`,
 	} {
 		_, err := a.pool.Exec(t.Context(), script)
 		require.ErrorContains(t, err, onlyChecks, script)
@@ -63,6 +64,8 @@ func TestReplayCheck_AWriteThatComesWithASchemaChangeFails(t *testing.T) {
 		`create table shop.lines (n int, twice int generated always as (2 * n) stored)`,
 		`create table shop.lines (n numeric(9, 2) generated always as (1) stored)`,
 		`do $$ begin alter table t add foreign key (a) references u on update cascade, alter b set default 1; end $$`,
+		`do $$ begin perform pg_advisory_xact_lock(hashtext('schema')); create table if not exists t (); end $$`,
+		`DO $$ BEGIN PERFORM pg_catalog.pg_advisory_lock(1); CREATE TABLE t (); PERFORM pg_advisory_unlock(1); END $$`,
 	} {
 		_, err := a.pool.Exec(t.Context(), script)
 		assert.NoError(t, err, script)

@@ -17,6 +17,8 @@ var (
 	block        = regexp.MustCompile(`(?i)^\s*do\b`)
 	blockChanges = regexp.MustCompile(`(?i)\b(create|alter|drop|comment\s+on|grant|revoke)\s`)
 	blockWrites  = regexp.MustCompile(`(?i)\b(insert\s+into|delete\s+from|merge\s+into|truncate|perform|call|update(\s+[^\s;,]+){1,4}\s+set\s*(\(|\s[^\s=]+\s*=))`)
+	// Replicas take turns at a schema change under an advisory lock, which writes nothing.
+	blockLocks = regexp.MustCompile(`(?i)\bperform\s+(pg_catalog\.)?pg_(try_)?advisory_\w+`)
 
 	// A lock with SKIP LOCKED claims work, and must fail like the write that would follow it.
 	rowLock   = regexp.MustCompile(`(?i)\bfor\s+(?:(?:no\s+key\s+)?update|(?:key\s+)?share)\b(?:\s+of\s+\w+(?:\s*,\s*\w+)*)?(?:\s+nowait\b|(\s+skip\s+locked\b))?`)
@@ -32,7 +34,7 @@ func withoutSchemaChanges(script []byte, skipped func(what string)) {
 	for _, span := range statement.FindAllIndex(code, -1) {
 		text, words := script[span[0]:span[1]], code[span[0]:span[1]]
 		switch {
-		case schemaChange.Match(words) && !fillsTable.Match(words), block.Match(words) && blockChanges.Match(text) && !blockWrites.Match(text):
+		case schemaChange.Match(words) && !fillsTable.Match(words), block.Match(words) && onlyChangesSchema(text):
 			fill(text, ' ')
 			skipped("a schema change")
 		case readOnly.Match(words):
@@ -51,6 +53,10 @@ func withoutSchemaChanges(script []byte, skipped func(what string)) {
 			}
 		}
 	}
+}
+
+func onlyChangesSchema(body []byte) bool {
+	return blockChanges.Match(body) && !blockWrites.Match(blockLocks.ReplaceAll(body, nil))
 }
 
 // masked returns a copy of a script that has spaces in place of its comments, and underscores in place of all that is quoted.
