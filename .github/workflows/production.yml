@@ -79,8 +79,9 @@ jobs:
           run="$(gh api "repos/$GITHUB_REPOSITORY/actions/runs/$APPROVED")" || refuse "The run $APPROVED cannot be read."
           commit="$(jq --raw-output 'select(.path == ".github/workflows/production.yml" and .head_branch == "main" and .conclusion == "success"
             and (.event == "push" or .event == "workflow_dispatch")) | .head_sha' <<<"$run")"
-          { [ -n "$commit" ] && git merge-base --is-ancestor "$commit" origin/main; } || refuse "$APPROVED is not a successful run of this workflow on main."
-          git diff --exit-code "$commit" origin/main -- "$WORKERS" || refuse "Main has changed since the run $APPROVED."
+          main=refs/remotes/origin/main # a tag named origin/main would take precedence over the short name
+          { [ -n "$commit" ] && git merge-base --is-ancestor "$commit" "$main"; } || refuse "$APPROVED is not a successful run of this workflow on main."
+          git diff --exit-code "$commit" "$main" -- "$WORKERS" || refuse "Main has changed since the run $APPROVED."
           git checkout --quiet "$commit" # an apply reads the modules' files and scripts
       - uses: actions/download-artifact@634f93cb2916e3fdff6788551b99b062d0335ce0 # v5.0.0
         with: { name: plan, path: "${{ env.WORKERS }}", run-id: "${{ inputs.approve }}", github-token: "${{ github.token }}" }

@@ -27,7 +27,7 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with: { fetch-depth: 0, persist-credentials: false }
       - id: diff
-        run: if git diff --quiet origin/main...HEAD -- "$WORKERS"; then echo production=unchanged >>"$GITHUB_OUTPUT"; fi
+        run: if git diff --quiet refs/remotes/origin/main...HEAD -- "$WORKERS"; then echo production=unchanged >>"$GITHUB_OUTPUT"; fi
 
   # GitHub counts a skipped check as passed, so this one also runs when the job before it failed.
   check:

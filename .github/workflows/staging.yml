@@ -138,7 +138,7 @@ jobs:
           GH_TOKEN: ${{ secrets.RELEASE_TOKEN }}
         run: |
           title="environments: release $(git rev-parse --short=12 HEAD)"
-          git switch --force-create release origin/main
+          git switch --force-create release refs/remotes/origin/main
           cp release/release.auto.tfvars.json "$WORKERS"
           cp release/release.auto.tfvars.json release/evidence.json "${WORKERS/staging/production}"
           git add environments

@@ -62,6 +62,10 @@ func TestApproval_AppliesOnlyAPlanThatProductionsWorkflowSavedOnMain(t *testing.
 	p.Do(t, "git reset --hard HEAD~1")
 	refused(dropped, foreign)
 
+	// The rules of a branch do not apply to a tag, and git prefers a tag to a branch of the same name.
+	p.Do(t, "git tag origin/main ORIG_HEAD")
+	refused(dropped, foreign)
+
 	p.Instead[check] = "false"
 	_, _, err = p.Try(t, "production/plan", "main")
 	require.Error(t, err)
