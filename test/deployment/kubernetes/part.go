@@ -17,7 +17,7 @@ const (
 )
 
 // parts has the tests of each part, as a pattern for -test.run, and builds the images that they need.
-var parts = map[part]struct {
+var parts = map[part]struct { //nolint:gochecknoglobals // a table that is only read
 	tests  string
 	images func(images.Builder, context.Context) (images.Set, error)
 }{

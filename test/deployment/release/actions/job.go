@@ -20,7 +20,7 @@ const kubernetesAction = "./.github/actions/kubernetes"
 
 // scripts stand for GitHub's own actions. An artifact is kept for its run, and also as the newest of its name, because each job is a run
 // of its own here.
-var scripts = map[string]string{
+var scripts = map[string]string{ //nolint:gochecknoglobals // a table that is only read
 	"actions/checkout":          `git clone --quiet "$origin" .; git checkout --quiet "$ref"`,
 	"actions/upload-artifact":   `for to in "$KEPT" "$KEPT/runs/$GITHUB_RUN_ID"; do mkdir -p "$to/$name"; cp "$path" "$to/$name"; done`,
 	"actions/download-artifact": `mkdir -p "$path"; cp "$KEPT/${run:+runs/$run/}$name"/* "$path"`,

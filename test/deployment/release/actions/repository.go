@@ -3,8 +3,7 @@ package actions
 import (
 	"encoding/base64"
 	"fmt"
-	"io"
-	"log"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -75,7 +74,7 @@ func login(user, host string) string {
 // Registry serves an empty registry until the test ends, and returns its address. Unless it is open, it admits only the logins pusher
 // and puller, and the second may only read.
 func Registry(t *testing.T, open bool) string {
-	images := registry.New(registry.Logger(log.New(io.Discard, "", 0)))
+	images := registry.New(registry.Logger(slog.NewLogLogger(slog.DiscardHandler, slog.LevelInfo)))
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		user, _, _ := r.BasicAuth()
 		if open || user == "pusher" || user == "puller" && (r.Method == http.MethodGet || r.Method == http.MethodHead) {
