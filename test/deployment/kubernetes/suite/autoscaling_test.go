@@ -23,6 +23,7 @@ var autoscalingSteps = []scenario.Step[*scaled]{
 	{Name: "SwitchingTheAutoscalerOnReplacesNoPod", Run: (*scaled).isSwitchedOn},
 	{Name: "TheWorkersFollowTheBacklogAndRepeatNoStep", Run: (*scaled).followsTheBacklog},
 	{Name: "ADeployKeepsTheAutoscalersChoice", Run: (*scaled).deployKeepsTheChoice},
+	{Name: "APlanFromBeforeTheBacklogRepeatsNoStep", Run: (*scaled).oldPlanRepeatsNoStep},
 }
 
 func TestAutoscaling(t *testing.T) {
@@ -42,10 +43,17 @@ type scaled struct {
 	users parts
 }
 
-// planAndApply applies a saved plan, as the pipeline does, with the rights of the guide.
-func (s *scaled) planAndApply(t *testing.T) {
+// plan saves a plan, as the pipeline does, and returns a function that applies it. Both have the rights of the guide.
+func (s *scaled) plan(t *testing.T) (apply func()) {
 	terraform.RunTerraformCommandContext(t, t.Context(), s.users.plan.in(s.options.TerraformDir), "plan", "-input=false", "-no-color", "-out=plan")
-	terraform.RunTerraformCommandContext(t, t.Context(), s.users.apply.in(s.options.TerraformDir), "apply", "-input=false", "-no-color", "plan")
+	return func() {
+		terraform.RunTerraformCommandContext(t, t.Context(), s.users.apply.in(s.options.TerraformDir), "apply", "-input=false", "-no-color", "plan")
+	}
+}
+
+func (s *scaled) planAndApply(t *testing.T) {
+	apply := s.plan(t)
+	apply()
 }
 
 func (s *scaled) requireEmptyPlan(t *testing.T) {
@@ -106,4 +114,17 @@ func (s *scaled) deployKeepsTheChoice(t *testing.T) {
 	require.Equal(t, s.releaseOf(images.ShopRebuilt), s.Running(t))
 	require.Equal(t, "50", s.output(t, "get", "hpa/keda-hpa-"+s.apps["shop"].Name, "--namespace", s.namespace,
 		"--output=jsonpath={.spec.behavior.scaleDown.stabilizationWindowSeconds}"))
+}
+
+// The provider sends the whole Deployment, so this apply writes back the fewest workers, which its plan has read.
+func (s *scaled) oldPlanRepeatsNoStep(t *testing.T) {
+	require.NoError(t, s.releaseOf("shop").Write(s.options.TerraformDir))
+	apply := s.plan(t)
+	s.underBacklog(t, func() {
+		fewest := s.fewestReady(t, "shop", apply)
+		t.Logf("at least %d workers were ready during the deploy", fewest)
+		require.GreaterOrEqual(t, fewest, fewestWorkers, "ready workers during the deploy")
+		s.awaitWorkers(t, mostWorkers)
+	})
+	require.Equal(t, s.releaseOf("shop"), s.Running(t))
 }
