@@ -59,6 +59,20 @@ func TestSubmitOrReplace_InAnOpenTransactionBlocksNothingAndLosesNothing(t *test
 	requireRepeatable(t, late.Commit(t.Context()))
 }
 
+func TestSubmitOrReplace_AddsAWorkflowAfterItsTransactionHasCancelledTheWaitingOne(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.replace(t, s.api, "k", job("first"))
+	tx := s.begin(t, pgx.ReadCommitted)
+	require.NoError(t, s.client.Cancel(t.Context(), tx, "first"))
+	require.Equal(t, workflow.Duplicate, s.replace(t, tx, "k", job("first")).Outcome)
+	done := s.replace(t, tx, "k", job("second"))
+	require.NoError(t, tx.Commit(t.Context()))
+	require.Equal(t, workflow.Submission{ID: "second", Outcome: workflow.Added}, done)
+	require.Equal(t, "CANCELLED", s.Status(t, "first"))
+	require.Equal(t, workflow.Submission{ID: "second", Outcome: workflow.Replaced}, s.replace(t, s.api, "k", job("third")))
+}
+
 func TestSubmitOrReplace_RunsTheLastInputOfEachWorkflowWhileSubmittersRace(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)

@@ -30,6 +30,7 @@ declare
     deadline constant bigint := p_options ->> 'deadline';
     holder text;
     known boolean;
+    called_off boolean;
 begin
     if not exists (select from workflow_coordination.application a where a.application_name = p_application) then
         raise exception 'database belongs to another application' using errcode = 'KF006';
@@ -44,9 +45,14 @@ begin
     for try in 1 .. 10 loop
         select (select w.workflow_uuid from dbos.workflow_status w where w.queue_name = p_queue and w.deduplication_id = digest),
                (select w.name is not distinct from p_name from dbos.workflow_status w where w.workflow_uuid = p_id) into holder, known;
-        if known is not null and holder is distinct from p_id then
+        called_off := holder is not null and exists (select from workflow_coordination.notice n where n.due = '-infinity' and n.cancel and n.workflow_id = holder);
+        if known is not null and (holder is distinct from p_id or called_off) then
             outcome := case when known then 'duplicate' else 'in_use' end;
             return;
+        elsif called_off then
+            -- The caller has cancelled it, so a replacement could never commit. This is the only
+            -- case in which a client locks a workflow before its commit.
+            update dbos.workflow_status w set deduplication_id = null where w.workflow_uuid = holder;
         elsif holder is not null then
             insert into workflow_coordination.replacement (holder, deduplication_id, version, input, options)
             values (holder, digest, p_version, workflow_coordination.encoded(p_input), coalesce(p_options, '{}'));
