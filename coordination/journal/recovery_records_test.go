@@ -21,7 +21,7 @@ import (
 // recordedSQL gives the workflow "subject" a record of every kind for each of the steps 1 and 3.
 // Step 2 has failed.
 const recordedSQL = `
-	insert into dbos.workflow_status (workflow_uuid, status, queue_name, completed_at, error) values ('subject', 'ERROR', 'orders', 1, 'of an old SDK');
+	insert into dbos.workflow_status (workflow_uuid, class_name, status, queue_name, completed_at, error) values ('subject', 'Definition', 'ERROR', 'orders', 1, 'of an old SDK');
 	insert into dbos.workflow_input (workflow_uuid, inputs) values ('subject', '');
 	insert into dbos.workflow_output (workflow_uuid, error) values ('subject', 'failed');
 	insert into dbos.operation_outputs (workflow_uuid, function_id, function_name, output, error)

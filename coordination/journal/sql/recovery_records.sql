@@ -63,7 +63,7 @@ begin
     if coalesce(cardinality(p_workflows), 0) = 0 then
         return 0;
     end if;
-    -- This cascades to notifications, events, their history and streams.
+    -- This cascades to notifications, events, their history and streams, and fires note_deleted.
     delete from dbos.workflow_status w where w.workflow_uuid = any (p_workflows);
     get diagnostics deleted = row_count;
     delete from dbos.operation_outputs o where o.workflow_uuid = any (p_workflows);
@@ -72,10 +72,8 @@ begin
     perform workflow_coordination.forget_transactions(p_workflows, null);
     delete from workflow_coordination.message m where m.workflow_id = any (p_workflows);
     delete from workflow_coordination.message_key k where k.workflow_id = any (p_workflows);
-    delete from workflow_coordination.closed_topic c where c.workflow_id = any (p_workflows);
     delete from workflow_coordination.shared_child s where s.workflow_id = any (p_workflows);
     delete from workflow_coordination.shared_child s where s.child_id = any (p_workflows);
-    delete from workflow_coordination.open_workflow o where o.workflow_id = any (p_workflows);
     delete from workflow_coordination.wait a where a.workflow_id = any (p_workflows);
     -- A deadline may be centuries away. Workers delete the other notices within moments.
     delete from workflow_coordination.notice n where (n.due, n.notice_id) in (
@@ -89,5 +87,26 @@ begin
     delete from workflow_coordination.slow_step s where s.slow_step_id = any (array(
         select r.slow_step_id from workflow_coordination.slow_step r where r.workflow_id = any (p_workflows) for update skip locked));
     return deleted;
+end
+$$;
+
+-- note_deleted deletes the records of a workflow that would hold up others. It is a trigger because
+-- the SDK deletes workflows too, and knows none of our tables.
+create or replace function workflow_coordination.note_deleted() returns trigger
+language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
+begin
+    delete from workflow_coordination.open_workflow o where o.workflow_id = old.workflow_uuid;
+    delete from workflow_coordination.closed_topic c where c.workflow_id = old.workflow_uuid;
+    return null;
+end
+$$;
+
+-- Check for the trigger first, because creating it locks the table.
+do $$
+begin
+    if not exists (select from pg_trigger t where t.tgrelid = 'dbos.workflow_status'::regclass and t.tgname = 'workflow_deleted' and t.tgenabled = 'O') then
+        create or replace trigger workflow_deleted after delete on dbos.workflow_status for each row
+            when (old.class_name = 'Definition') execute function workflow_coordination.note_deleted();
+    end if;
 end
 $$;
