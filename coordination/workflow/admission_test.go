@@ -107,3 +107,30 @@ func TestOpenPerPartition_CountsWorkflowsThatWait(t *testing.T) {
 	s.await(t, "DELAYED", "last")
 	require.Equal(t, "ERROR", s.Status(t, "open"))
 }
+
+func TestLimitsOnStarts_AreTheLastTriggerThatCanSkipAClaim(t *testing.T) {
+	t.Parallel()
+	const rowBeforeUpdate = 1 | 2 | 16
+	require.Equal(t, "workflow_within_limits", newSite(t).Text(t,
+		`select max(tgname) from pg_trigger where tgrelid = 'dbos.workflow_status'::regclass and tgtype & $1::integer = $1`, rowBeforeUpdate))
+}
+
+// The workflow is cancelled and resumed while its step runs, so no peer may claim it before its worker has let go.
+func TestLimitsOnStarts_KeepTheHandoverOfAClaimThatTheySkip(t *testing.T) {
+	t.Parallel()
+	h := newByHand(t)
+	const claim = `update dbos.workflow_status set status = 'PENDING', rate_limited = true, executor_id = ` + self + ` where workflow_uuid = 'a';`
+	h.Exec(t, `insert into dbos.queues (queue_id, name, rate_limit_max, rate_limit_period_sec) values ('q', $1, 1, 3600)`, queue)
+	h.submit(t, "a")
+	h.do(t, `select workflow_coordination.accept_handovers(`+self+`::uuid);`+claim)
+	require.NoError(t, h.client.Cancel(t.Context(), h.api, "a"))
+	h.Exec(t, `update dbos.workflow_status set status = 'ENQUEUED' where workflow_uuid = 'a'`)
+
+	h.do(t, claim)
+	require.Equal(t, "ENQUEUED", h.Status(t, "a"), "the rate is used up")
+	require.Equal(t, "1", h.Text(t, `select count(*) from workflow_coordination.handover`))
+
+	h.Exec(t, `delete from workflow_coordination.recent_start`)
+	h.do(t, `select workflow_coordination.confirm_handovers(`+self+`::uuid, '{a}');`+claim)
+	require.Equal(t, "PENDING", h.Status(t, "a"))
+}

@@ -32,7 +32,8 @@ end
 $$;
 
 -- await_handover is the trigger that skips a claim while another executor may still write for the
--- workflow, which it may until its lease is revoked.
+-- workflow, which it may until its lease is revoked. If admit_start may still skip the claim, the former
+-- executor must wait too, because the request would be deleted although the workflow stays in its queue.
 -- Locks: the row of the handover.
 create or replace function workflow_coordination.await_handover() returns trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
@@ -43,7 +44,8 @@ begin
     if not found then
         return new;
     end if;
-    if former::text <> new.executor_id and exists (select from workflow_coordination.executor e where e.executor_id = former and e.state = 'active') then
+    if (former::text <> new.executor_id or new.rate_limited and workflow_coordination.needs_admission(old.class_name, old.priority, old.queue_name))
+       and exists (select from workflow_coordination.executor e where e.executor_id = former and e.state = 'active') then
         return null;
     end if;
     delete from workflow_coordination.handover h where h.workflow_id = old.workflow_uuid;
@@ -81,7 +83,7 @@ begin
             execute function workflow_coordination.request_handover();
     end if;
     -- Triggers fire in the order of their names. This one comes after the others that can skip a
-    -- claim, so that it deletes the request only if the claim is made.
+    -- claim, except workflow_within_limits, so that it deletes the request only if the claim is made.
     if not exists (select from pg_trigger t where t.tgrelid = 'dbos.workflow_status'::regclass and t.tgname = 'workflow_wanted' and t.tgenabled = 'O') then
         create or replace trigger workflow_wanted before update of status on dbos.workflow_status for each row
             when (old.status = 'ENQUEUED' and new.status = 'PENDING') execute function workflow_coordination.await_handover();

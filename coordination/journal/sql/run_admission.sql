@@ -61,8 +61,19 @@ begin
 end
 $$;
 
--- admit_start is the trigger for a claim. A plain DBOS workflow is counted by the SDK, and is checked
--- here only if it shares its rate with workflows of package workflow.
+-- needs_admission returns whether admit_start may skip the claim of a workflow. A plain DBOS workflow
+-- is counted by the SDK, and is checked only if it shares its rate with workflows of package workflow.
+create or replace function workflow_coordination.needs_admission(p_class text, p_priority integer, p_queue text) returns boolean
+language plpgsql stable set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
+begin
+    if p_class = 'Definition' then
+        return p_priority >= 0;
+    end if;
+    return exists (select from workflow_coordination.recent_start r where r.queue_name = p_queue);
+end
+$$;
+
+-- admit_start is the trigger for a claim.
 --
 -- The SDK's statement visits its rows in no particular order, so a claim is also skipped if the room
 -- is needed by workflows that are ahead of it. count_claim keeps two transactions from using the same room.
@@ -79,7 +90,7 @@ begin
         return new;
     end if;
     new.rate_limited := not own;
-    if (case when own then old.priority < 0 else not exists (select from workflow_coordination.recent_start r where r.queue_name = old.queue_name) end) then
+    if not workflow_coordination.needs_admission(old.class_name, old.priority, old.queue_name) then
         return new;
     end if;
     select * into q from dbos.queues k where k.name = old.queue_name;
