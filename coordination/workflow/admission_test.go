@@ -108,6 +108,26 @@ func TestOpenPerPartition_CountsWorkflowsThatWait(t *testing.T) {
 	require.Equal(t, "ERROR", s.Status(t, "open"))
 }
 
+func TestOpenPerPartition_CountsAWorkflowThatARateHadAdmittedWhenItWakes(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.queue.Rate = workflow.Rate{Starts: 10, Per: time.Hour}
+	_, stop := s.work(t, gather)
+	s.submitTo(t, "ann", 0, "earlier")
+	s.await(t, "DELAYED", "earlier")
+	stop()
+	s.queue.OpenPerPartition = 1
+	s.work(t, gather)
+	s.send(t, "earlier", "")
+	s.awaitClosed(t, "earlier")
+	s.await(t, "DELAYED", "earlier")
+
+	s.submitTo(t, "ann", 0, "later")
+	require.Contains(t, s.explain(t, "later").Why, "has 1 of 1 open workflows")
+	s.send(t, "earlier", "")
+	s.await(t, "DELAYED", "later")
+}
+
 func TestLimitsOnStarts_AreTheLastTriggerThatCanSkipAClaim(t *testing.T) {
 	t.Parallel()
 	const rowBeforeUpdate = 1 | 2 | 16

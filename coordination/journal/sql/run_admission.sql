@@ -91,6 +91,10 @@ begin
     end if;
     new.rate_limited := not own;
     if not workflow_coordination.needs_admission(old.class_name, old.priority, old.queue_name) then
+        -- It may have been admitted by a rate, before its queue limited open workflows.
+        insert into workflow_coordination.open_workflow
+        select old.workflow_uuid, k.name, hash from dbos.queues k where own and k.name = old.queue_name and k.partition_rate_limit_period_sec = 0.001
+           and not exists (select from workflow_coordination.open_workflow o where o.workflow_id = old.workflow_uuid);
         return new;
     end if;
     select * into q from dbos.queues k where k.name = old.queue_name;
