@@ -11,13 +11,6 @@ import (
 	"github.com/kesita/platform/coordination/workflow"
 )
 
-func (s *site) explainWith(t *testing.T, id string) inspect.Explanation {
-	t.Helper()
-	e, err := inspect.Workflow(t.Context(), s.d.Connect(t, s.d.ReaderURL), id)
-	require.NoError(t, err)
-	return e
-}
-
 // The IDs sort against the order of the queue, because a claim visits its rows by their IDs.
 func TestRate_CountsWorkflowsThatWaitAndKeepsTheOrder(t *testing.T) {
 	t.Parallel()
@@ -34,9 +27,9 @@ func TestRate_CountsWorkflowsThatWaitAndKeepsTheOrder(t *testing.T) {
 	s.send(t, "d", "woken") // it is claimed although the rate is used up
 	require.Equal(t, "woken", s.result(t, "d"))
 	require.Equal(t, "ENQUEUED", s.Status(t, "c"))
-	require.Equal(t, inspect.CauseRateLimited, s.explainWith(t, "c").Cause)
+	require.Equal(t, inspect.CauseRateLimited, s.explain(t, "c").Cause)
 	require.Equal(t, "1", s.Text(t, `select priority from dbos.workflow_status where workflow_uuid = 'd'`))
-	require.Zero(t, s.explainWith(t, "e").Priority)
+	require.Zero(t, s.explain(t, "e").Priority)
 
 	s.Exec(t, `update workflow_coordination.recent_start set started_ms = started_ms - 3600000 where start_id = (select min(start_id) from workflow_coordination.recent_start)`)
 	s.await(t, "DELAYED", "c")
@@ -93,7 +86,7 @@ func TestOpenPerPartition_CountsWorkflowsThatWait(t *testing.T) {
 	s.submitTo(t, "ann", 9, "last")
 	s.submitTo(t, "bob", 9, "other")
 	s.await(t, "DELAYED", "other")
-	require.Contains(t, s.explainWith(t, "urgent").Why, "has 1 of 1 open workflows")
+	require.Contains(t, s.explain(t, "urgent").Why, "has 1 of 1 open workflows")
 
 	s.send(t, "open", "fail")
 	s.await(t, "ERROR", "open")
