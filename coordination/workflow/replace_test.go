@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/coordination/workflow"
@@ -87,7 +86,8 @@ func TestSubmitOrReplace_RunsTheLastInputOfEachWorkflowWhileSubmittersRace(t *te
 			for i := range 40 {
 				input := fmt.Sprint(submitter, "-", i)
 				done, err := s.client.SubmitOrReplace(t.Context(), conn, "k", workflow.Request{Queue: queue, Workflow: "shop.order", Input: input})
-				if !assert.NoError(t, err) {
+				if err != nil {
+					t.Error(err)
 					return
 				}
 				own[done.ID] = input
