@@ -11,13 +11,6 @@ import (
 	"github.com/kesita/platform/coordination/workflow"
 )
 
-func (s *site) explainWith(t *testing.T, id string) inspect.Explanation {
-	t.Helper()
-	e, err := inspect.Workflow(t.Context(), s.d.Connect(t, s.d.ReaderURL), id)
-	require.NoError(t, err)
-	return e
-}
-
 // The IDs sort against the order of the queue, because a claim visits its rows by their IDs.
 func TestRate_CountsWorkflowsThatWaitAndKeepsTheOrder(t *testing.T) {
 	t.Parallel()
@@ -34,9 +27,9 @@ func TestRate_CountsWorkflowsThatWaitAndKeepsTheOrder(t *testing.T) {
 	s.send(t, "d", "woken") // it is claimed although the rate is used up
 	require.Equal(t, "woken", s.result(t, "d"))
 	require.Equal(t, "ENQUEUED", s.Status(t, "c"))
-	require.Equal(t, inspect.CauseRateLimited, s.explainWith(t, "c").Cause)
+	require.Equal(t, inspect.CauseRateLimited, s.explain(t, "c").Cause)
 	require.Equal(t, "1", s.Text(t, `select priority from dbos.workflow_status where workflow_uuid = 'd'`))
-	require.Zero(t, s.explainWith(t, "e").Priority)
+	require.Zero(t, s.explain(t, "e").Priority)
 
 	s.Exec(t, `update workflow_coordination.recent_start set started_ms = started_ms - 3600000 where start_id = (select min(start_id) from workflow_coordination.recent_start)`)
 	s.await(t, "DELAYED", "c")
@@ -93,7 +86,7 @@ func TestOpenPerPartition_CountsWorkflowsThatWait(t *testing.T) {
 	s.submitTo(t, "ann", 9, "last")
 	s.submitTo(t, "bob", 9, "other")
 	s.await(t, "DELAYED", "other")
-	require.Contains(t, s.explainWith(t, "urgent").Why, "has 1 of 1 open workflows")
+	require.Contains(t, s.explain(t, "urgent").Why, "has 1 of 1 open workflows")
 
 	s.send(t, "open", "fail")
 	s.await(t, "ERROR", "open")
@@ -106,4 +99,51 @@ func TestOpenPerPartition_CountsWorkflowsThatWait(t *testing.T) {
 	require.NoError(t, s.client.Cancel(t.Context(), s.api, "urgent"))
 	s.await(t, "DELAYED", "last")
 	require.Equal(t, "ERROR", s.Status(t, "open"))
+}
+
+func TestOpenPerPartition_CountsAWorkflowThatARateHadAdmittedWhenItWakes(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.queue.Rate = workflow.Rate{Starts: 10, Per: time.Hour}
+	_, stop := s.work(t, gather)
+	s.submitTo(t, "ann", 0, "earlier")
+	s.await(t, "DELAYED", "earlier")
+	stop()
+	s.queue.OpenPerPartition = 1
+	s.work(t, gather)
+	s.send(t, "earlier", "")
+	s.awaitClosed(t, "earlier")
+	s.await(t, "DELAYED", "earlier")
+
+	s.submitTo(t, "ann", 0, "later")
+	require.Contains(t, s.explain(t, "later").Why, "has 1 of 1 open workflows")
+	s.send(t, "earlier", "")
+	s.await(t, "DELAYED", "later")
+}
+
+func TestLimitsOnStarts_AreTheLastTriggerThatCanSkipAClaim(t *testing.T) {
+	t.Parallel()
+	const rowBeforeUpdate = 1 | 2 | 16
+	require.Equal(t, "workflow_within_limits", newSite(t).Text(t,
+		`select max(tgname) from pg_trigger where tgrelid = 'dbos.workflow_status'::regclass and tgtype & $1::integer = $1`, rowBeforeUpdate))
+}
+
+// The workflow is cancelled and resumed while its step runs, so no peer may claim it before its worker has let go.
+func TestLimitsOnStarts_KeepTheHandoverOfAClaimThatTheySkip(t *testing.T) {
+	t.Parallel()
+	h := newByHand(t)
+	const claim = `update dbos.workflow_status set status = 'PENDING', rate_limited = true, executor_id = ` + self + ` where workflow_uuid = 'a';`
+	h.Exec(t, `insert into dbos.queues (queue_id, name, rate_limit_max, rate_limit_period_sec) values ('q', $1, 1, 3600)`, queue)
+	h.submit(t, "a")
+	h.do(t, `select workflow_coordination.accept_handovers(`+self+`::uuid);`+claim)
+	require.NoError(t, h.client.Cancel(t.Context(), h.api, "a"))
+	h.Exec(t, `update dbos.workflow_status set status = 'ENQUEUED' where workflow_uuid = 'a'`)
+
+	h.do(t, claim)
+	require.Equal(t, "ENQUEUED", h.Status(t, "a"), "the rate is used up")
+	require.Equal(t, "1", h.Text(t, `select count(*) from workflow_coordination.handover`))
+
+	h.Exec(t, `delete from workflow_coordination.recent_start`)
+	h.do(t, `select workflow_coordination.confirm_handovers(`+self+`::uuid, '{a}');`+claim)
+	require.Equal(t, "PENDING", h.Status(t, "a"))
 }
