@@ -21,7 +21,7 @@ func (s *site) faultsOfTheProduct(t *testing.T) {
 	refuse(t, tasks, "product.task", "23514", "new.state = 'failed'")
 	tasks.hand(t, "unsettled", "Arsenic again. The lamp went out.")
 	s.awaitCall(t, "workflow_recovery_settlement")
-	tasks.exec(t, `drop function public.refuse() cascade`)
+	tasks.exec(t, `drop function product.refuse() cascade`)
 	s.awaitReplicas(t, "product", "two are ready again", ready)
 
 	// The workers live on.
@@ -33,7 +33,7 @@ func (s *site) faultsOfTheProduct(t *testing.T) {
 	refuse(t, tasks, "dbos.workflow_status", "57014", "new.queue_name = 'product-run' and new.status = 'PENDING'")
 	waiting := tasks.submit(t, "stalled", 1)
 	s.awaitCall(t, "queue_stalled")
-	tasks.exec(t, `drop function public.refuse() cascade`)
+	tasks.exec(t, `drop function product.refuse() cascade`)
 	tasks.requireOnce(t, waiting)
 
 	// Its line was in two windows, and the mute is over by now.
@@ -44,8 +44,8 @@ func (s *site) faultsOfTheProduct(t *testing.T) {
 // refuse has the database refuse some updates of a table.
 func refuse(t *testing.T, d *desk, table, code, when string) {
 	t.Helper()
-	d.exec(t, `create function public.refuse() returns trigger language plpgsql as $$ begin raise exception 'injected' using errcode = '`+code+`'; end $$`)
-	d.exec(t, `create trigger zz_refuse before update on `+table+` for each row when (`+when+`) execute function public.refuse()`)
+	d.exec(t, `create function product.refuse() returns trigger language plpgsql as $$ begin raise exception 'injected' using errcode = '`+code+`'; end $$`)
+	d.exec(t, `create trigger zz_refuse before update on `+table+` for each row when (`+when+`) execute function product.refuse()`)
 }
 
 // A frozen worker, work that nobody moves, and a service that cannot start.
