@@ -1,5 +1,5 @@
 // Package bench_test measures what the platform costs and how soon it takes over. make bench runs the benchmarks, each of which writes its
-// part of docs/performance.md. Only benchmarks judge a speed; the test makes sure that their set-up still works.
+// part of docs/performance.md or of README.md. Only benchmarks judge a speed; the test makes sure that their set-up still works.
 package bench_test
 
 import (
@@ -18,8 +18,6 @@ import (
 	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/postgres"
 )
-
-const page = "../../docs/performance.md"
 
 func TestMain(m *testing.M) { os.Exit(harness.Main(m)) }
 
@@ -104,11 +102,15 @@ func read(t testing.TB, path string) string {
 	return string(text)
 }
 
-// publish writes one table of the page. Cells have " | " between them.
+// publish writes one table into the page that has its marks. Cells have " | " between them.
 func publish(b *testing.B, part, head string, rows ...string) {
 	table := "| " + head + " |\n" + strings.Repeat("| --- ", strings.Count(head, "|")+1) + "|\n| " + strings.Join(rows, " |\n| ") + " |\n"
 	fmt.Print(table)
 	begin, end := "<!-- "+part+": begin -->\n", "<!-- "+part+": end -->"
+	page := "../../docs/performance.md"
+	if !strings.Contains(read(b, page), begin) {
+		page = "README.md"
+	}
 	before, rest, _ := strings.Cut(read(b, page), begin)
 	_, after, found := strings.Cut(rest, end)
 	require.True(b, found, part)
@@ -120,7 +122,7 @@ type line struct {
 	y    samples
 }
 
-// plot draws lines over the same x, beside the page.
+// plot draws lines over the same x, for README.md.
 func plot(b *testing.B, name, title string, x samples, lines ...line) {
 	top := 1.0
 	for _, l := range lines {
@@ -145,5 +147,5 @@ func plot(b *testing.B, name, title string, x samples, lines ...line) {
 		}
 		out.WriteString(`"/>`)
 	}
-	require.NoError(b, os.WriteFile(strings.TrimSuffix(page, ".md")+"-"+name+".svg", []byte(out.String()+"</svg>\n"), 0o644))
+	require.NoError(b, os.WriteFile("false-"+name+".svg", []byte(out.String()+"</svg>\n"), 0o644))
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/coordination/journal"
-	"github.com/kesita/platform/test/harness/fixture"
 )
 
 func kesita(t testing.TB) arm { return arm{name: "Kesita", kind: "steps", program: build(t, "arms")} }
@@ -210,33 +209,7 @@ func BenchmarkWorkers(b *testing.B) {
 	}
 	var rows []string
 	for i, r := range rates {
-		rows = append(rows, fmt.Sprintf("%d | %.0f | %.2f | %.0f", counts[i], r.median(), r.median()/best, cold[i].median()))
+		rows = append(rows, fmt.Sprintf("%d | %.2f | %.2f", counts[i], r.median()/best, cold[i].median()/best))
 	}
-	publish(b, "workers", "workers, with concurrency 40 in all | workflows a second | of the best | in the first seconds", rows...)
-}
-
-func BenchmarkTenfold(b *testing.B) {
-	server, own := newServer(b), kesita(b)
-	drain := func(backlog, finished int) float64 {
-		s := open(b, server, own)
-		s.admin.Exec(b, `insert into dbos.workflow_status (workflow_uuid, status, name, queue_name, application_name, application_version, completed_at)
-			select 'finished-' || n, 'SUCCESS', 'job', 'orders', $2, $3, extract(epoch from now()) * 1000 from generate_series(1, $1::integer) n`,
-			finished, fixture.Application, fixture.Version)
-		return s.drain(b, backlog, 2, 40).warm
-	}
-	usual := backlogFor(own, 40)
-	sizes := [][2]int{{usual, 20_000}, {10 * usual, 20_000}, {usual, 200_000}}
-	rates := interleave(2, len(sizes), func(i int) float64 { return drain(sizes[i][0], sizes[i][1]) })
-	s := open(b, server, own)
-	s.hire(b, 2, 40)
-	fanOut := func(children int) float64 {
-		return 1000 * float64(children) / s.inTurn(b, "fan-out", children, 0, 3).inside.median()
-	}
-	row := func(what string, before, after float64) string {
-		return fmt.Sprintf("%s | %.0f | %.0f | %.2f", what, before, after, after/before)
-	}
-	publish(b, "tenfold", "what grows tenfold | workflows a second before | after | ratio",
-		row(fmt.Sprintf("the backlog, from %d", usual), rates[0].median(), rates[1].median()),
-		row("the finished workflows, from 20000", rates[0].median(), rates[2].median()),
-		row("the children that one parent starts and awaits, from 100", fanOut(100), fanOut(1000)))
+	publish(b, "workers", "workers, with concurrency 40 in all | throughput, of the best | in the first seconds", rows...)
 }

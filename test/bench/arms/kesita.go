@@ -61,12 +61,6 @@ func register(w *app.Worker, transactions bool) {
 	between("children", func(ctx workflow.Context, in input) error {
 		return repeat(in.Size, func(i int) error { _, err := workflow.Call[int](ctx, child(in, i)); return err })
 	})
-	between("fan-out", func(ctx workflow.Context, in input) error {
-		started := make([]workflow.Child[int], in.Size)
-		return errors.Join(
-			repeat(in.Size, func(i int) (err error) { started[i], err = workflow.Start[int](ctx, child(in, i)); return err }),
-			repeat(in.Size, func(i int) error { _, err := started[i].Result(ctx); return err }))
-	})
 	receive := func(ctx workflow.Context) error {
 		_, err := workflow.Receive[int](ctx, "ball", workflow.Forever)
 		return err
