@@ -36,7 +36,7 @@ func run(url, order string) error {
 		return err
 	}
 	defer func() { _ = dbos.Shutdown(sdk, 10*time.Second) }()
-	pool, err := coordination.NewPool(sdk, url) // was pgxpool.New
+	pool, err := coordination.NewEarlyPool(context.Background(), url) // was pgxpool.New
 	if err != nil {
 		return err
 	}
