@@ -94,7 +94,7 @@ own = $(if $(call given,ROOT),-root "$$(cd "$$ROOT" && pwd || echo "$$ROOT")") $
 # The variables that name a cluster, as flags.
 named = $(if $(call given,KUBECONFIG),--kubeconfig "$$KUBECONFIG") $(if $(call given,REGISTRY),--registry "$$REGISTRY") $(if $(call given,LOAD),--load "$$LOAD")
 .PHONY: kubernetes
-kubernetes: ## start a Kubernetes cluster, apply and test staging, and destroy it all; needs root, or KUBECONFIG=file (docs/verify.md)
+kubernetes: ## start a Kubernetes cluster, apply and test staging, and destroy it all; needs root, or KUBECONFIG=file (test/deployment/README.md)
 	@$(KUBERNETES) $(named) $(if $(call given,DEPLOYED),--deployed) $(if $(call given,ONLY),--only "$$ONLY") $(own)
 
 .PHONY: cluster
@@ -208,13 +208,13 @@ deployments: providers ## rehearse the Azure guides, the alerts, the release pip
 	@$(STAGE) deployments
 
 .PHONY: pipeline
-pipeline: ## take a second release, a failed apply and a rollback through the release pipeline, in a Kubernetes cluster (docs/verify.md)
+pipeline: ## take a second release, a failed apply and a rollback through the release pipeline, in a Kubernetes cluster (test/deployment/README.md)
 	@$(KUBERNETES) --part pipeline $(named)
 
 ##@ Further stages of make check
 
 .PHONY: autoscaling
-autoscaling: ## let KEDA scale workers in a Kubernetes cluster (the first run builds KEDA; docs/verify.md)
+autoscaling: ## let KEDA scale workers in a Kubernetes cluster (the first run builds KEDA; test/deployment/README.md)
 	@$(KUBERNETES) --part autoscaling $(named)
 
 .PHONY: slow

@@ -4,7 +4,7 @@
 # the commands that repeat the failures.
 #
 # The stages "kubernetes", "pipeline" and "autoscaling" each start a cluster, which needs cgroup v1. On other machines, set CHECK_KUBECONFIG
-# and CHECK_LOAD to what docs/verify.md describes as KUBECONFIG and LOAD.
+# and CHECK_LOAD to what test/deployment/README.md describes as KUBECONFIG and LOAD.
 set -uo pipefail
 unset MAKEFLAGS
 

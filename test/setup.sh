@@ -85,7 +85,7 @@ kubernetes=1.34.3
 if [ ! -e "$tools/kubernetes-$kubernetes/complete" ]; then
 	conda=$(command -v micromamba || command -v mamba || command -v conda) || {
 		echo "setup: install micromamba, which fetches Kubernetes $kubernetes from conda-forge, and run make setup again." >&2
-		echo "setup: until then, make kubernetes can only use a cluster that you name (docs/verify.md)." >&2
+		echo "setup: until then, make kubernetes can only use a cluster that you name (test/deployment/README.md)." >&2
 		exit 0
 	}
 	echo "setup: installing Kubernetes $kubernetes into $tools"

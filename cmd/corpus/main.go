@@ -1,5 +1,5 @@
 // Command corpus runs a worker of the corpus service; see worker/app for its arguments and exit statuses and
-// docs/configuration.md for its environment.
+// worker/corpus/README.md for its environment.
 package main
 
 import (

@@ -1,5 +1,5 @@
 // Command product runs a worker of the product service; see worker/app for its arguments and exit statuses and
-// docs/configuration.md for its environment.
+// worker/product/README.md for its environment.
 package main
 
 import (

@@ -61,7 +61,7 @@ func readinessLines() []Line {
 		unready(FenceRefused, "the watchdog ends it"),
 		unready(CheckpointFailed, "the watchdog ends it"),
 		unready(StepOverBudget, "the watchdog ends it"),
-		unready(Panicked, "the watchdog ends a worker of an earlier release"),
+		unready(Panicked, "the watchdog ends a worker that could not contain a panic"),
 		{Readiness, HealthUnserved, slog.LevelError, "the health listener ended; the worker stops"},
 	}
 }
@@ -108,7 +108,7 @@ func watchdogLines() []Line {
 		verdict(FenceRefused, "the fence refused a write"),
 		verdict(CheckpointFailed, "a checkpoint could not be written"),
 		verdict(StepOverBudget, "a step ignored the end of its budget"),
-		verdict(Panicked, "a workflow panicked on a worker of an earlier release"),
+		verdict(Panicked, "a workflow panicked, and the worker could not contain that"),
 	}
 }
 

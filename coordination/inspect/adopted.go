@@ -13,7 +13,7 @@ import (
 const oneLoginAdvice = "this database has one login, and the fence applies to the sessions that carry an executor's ID. That is enough for takeovers. " +
 	"With separate logins, the database would also refuse writes through a pool that was opened without Kesita, " +
 	"and people could look at workflows without being able to read or change their data. " +
-	"See docs/existing-dbos-application.md."
+	"See \"One login\" in SECURITY.md."
 
 // guardsAdvice is for a database that still has the triggers of an earlier release.
 const guardsAdvice = "%d tables have triggers that only workers of earlier releases need, and that slow each write down. " +

@@ -127,6 +127,6 @@ func checks() []check {
 		{RetentionBehind, true, "old finished workflows are deleted in time", "a running worker of {} catches up automatically; if the age keeps growing, look for retention_failed in the workers' log"},
 		{MultixactAge, true, "vacuum keeps up with the multixacts of row locks", "as the owner of the database: vacuum (freeze); if the age of {} stays, an old transaction, a prepared one or a replication slot is holding vacuum back, and must be ended"},
 		{MultixactMembers, true, "the multixacts of row locks use less than half of their space", "as an administrator: end old transactions, prepared ones and unused replication slots, then run vacuum (freeze) in each database, first in {}; see docs/runbooks/work_stuck.md"},
-		{LegacyRights, false, "API and reader have only the rights that migrations allow them", "when no program built for the first release uses these logins (docs/upgrade-first-release.md): kesita migrate --revoke-legacy-rights"},
+		{LegacyRights, false, "API and reader have only the rights that migrations allow them", "when no program built for the first release uses these logins (docs/upgrade.md): kesita migrate --revoke-legacy-rights"},
 	}
 }

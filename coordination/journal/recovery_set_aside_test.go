@@ -72,7 +72,7 @@ func (c *crowd) survive(t require.TestingT, executor uuid.UUID, d time.Duration)
 }
 
 // All workflows share two lost workers. Then one worker claims whatever returns, and dies with all of it when the poison is among it, as
-// every worker does when a query takes the database down. The poison comes last, which is the worst place. measurements.md has the numbers.
+// every worker does when a query takes the database down. The poison comes last, which is the worst place. docs/internals.md has the numbers.
 func TestTheInnocentReturnAndOnlyThePoisonIsQuarantined(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]struct {

@@ -13,12 +13,12 @@ import (
 	"github.com/kesita/platform/coordination/timing"
 )
 
-const page = "../../docs/failure-modes.md"
+const page = "../../docs/internals.md"
 
-// Only the tables of limits and sums are generated. When they change, correct the times in the rest of the page too.
+// Only the tables of limits and sums are generated. When they change, correct the times in the rest of the page and in failure-modes.md too.
 //
-//go:generate env UPDATE_PAGES=1 go test -run TestFailureModes_ListTheLimitsOfTheCode .
-func TestFailureModes_ListTheLimitsOfTheCode(t *testing.T) {
+//go:generate env UPDATE_PAGES=1 go test -run TestInternals_ListTheLimitsOfTheCode .
+func TestInternals_ListTheLimitsOfTheCode(t *testing.T) {
 	t.Parallel()
 	content, err := os.ReadFile(page)
 	require.NoError(t, err)

@@ -60,7 +60,7 @@ func TestTheStallBudgetFollowsTheLongestPause(t *testing.T) {
 	require.Equal(t, 220*time.Second, p.BacklogStall(200*time.Second))
 }
 
-// Validate does not require these, but docs/failure-modes.md promises them for production.
+// Validate does not require these, but docs/internals.md promises them for production.
 func TestProduction_WatchdogOutlastsASilentConnectionAndAShortOutage(t *testing.T) {
 	t.Parallel()
 	p := timing.Production()

@@ -40,6 +40,6 @@ output "foundation" {
   # modules/postgres compares the subnets too, but only during the apply if this plan creates the network.
   precondition {
     condition     = endswith(lower(module.postgres.delegated_subnet_resource_id), "/virtualnetworks/${var.name}/subnets/database")
-    error_message = "The database server is in a network that this module did not create, and cannot be moved. Follow docs/upgrade-first-release.md."
+    error_message = "The database server is in a network that this module did not create, and cannot be moved. Follow docs/upgrade.md."
   }
 }

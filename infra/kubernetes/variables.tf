@@ -1,5 +1,5 @@
 variable "foundation" {
-  description = "What exists before the first apply, and differs between installations: the namespace, the registry, the database server, and each service's settings. It holds names of Secrets, never their values. docs/kubernetes.md describes each member."
+  description = "What exists before the first apply, and differs between installations: the namespace, the registry, the database server, and each service's settings. It holds names of Secrets, never their values. The section \"The foundation\" of the module's README describes each member."
   type = object({
     name      = string
     labels    = optional(map(string), {})

@@ -39,7 +39,7 @@ variable "runbook_base_url" {
 }
 
 variable "services" {
-  description = "The services, by the name of their schema. `image` is a name in `release`, by default the service's. `migration.image` defaults to `kesita` if the release has it, else to the service's image. With `entra` the workers sign in to the database without a password (docs/deploy.md). `database` defaults to the service's name, and each of `logins` to DATABASE_ROLE. An `adopted` application has only the login `logins.owner`, by default its database's name, and `adopted.database_host` if its server is not the foundation's. `earlier_versions` have a `digest` of the service's image. `autoscaling = {}` switches the scale rule on. For the other members see modules/worker_service."
+  description = "The services, by the name of their schema. `image` is a name in `release`, by default the service's. `migration.image` defaults to `kesita` if the release has it, else to the service's image. With `entra` the workers sign in to the database without a password (docs/azure-tasks.md). `database` defaults to the service's name, and each of `logins` to DATABASE_ROLE. An `adopted` application has only the login `logins.owner`, by default its database's name, and `adopted.database_host` if its server is not the foundation's. `earlier_versions` have a `digest` of the service's image. `autoscaling = {}` switches the scale rule on. For the other members see modules/worker_service."
   type = map(object({
     image = optional(string)
     migration = optional(object({

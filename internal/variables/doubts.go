@@ -8,7 +8,7 @@ import (
 // Doubts is a set of the kinds of doubt that the replay check can have.
 type Doubts uint16
 
-// The kinds of doubt, in the order of doubtNames. docs/deploy-a-change.md explains them.
+// The kinds of doubt, in the order of doubtNames. docs/replay-check.md explains them.
 const (
 	DoubtAnonymous Doubts = 1 << iota
 	DoubtError

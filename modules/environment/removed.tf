@@ -1,5 +1,5 @@
 # An earlier release created identities and their roles here; now modules/identities does. Running apps still use the old ones,
-# so Terraform forgets them without deleting them. See docs/upgrade-first-release.md.
+# so Terraform forgets them without deleting them. See docs/upgrade.md.
 removed {
   from = azurerm_user_assigned_identity.this
 

@@ -137,7 +137,7 @@ variable "accepted_doubts" {
 }
 
 variable "adopted" {
-  description = "Set this for a DBOS application that has adopted Kesita. It has one login, so `database.worker` may also be `migration.owner`, and the migration runs `kesita adopt` for the AppName `application` (by default `service`). `schemas` and `tables` matter only to an image of an earlier release, which puts a trigger on each of those tables. The application must listen on `port`, read its URL from `database_url_variable`, and serve `Runtime.Health` and the metrics at these paths. `health.pause` defaults to `pause` beside the liveness path."
+  description = "Set this for a DBOS application that has adopted Kesita. It has one login, so `database.worker` may also be `migration.owner`, and the migration runs `kesita adopt` for the AppName `application` (by default `service`). `schemas` and `tables` are accepted and not needed, because the fence covers every table. The application must listen on `port`, read its URL from `database_url_variable`, and serve `Runtime.Health` and the metrics at these paths. `health.pause` defaults to `pause` beside the liveness path."
   type = object({
     application           = optional(string)
     port                  = optional(number, 8080)

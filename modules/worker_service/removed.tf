@@ -1,5 +1,5 @@
 # An earlier release created the identity and its roles here; now the caller passes them in. The running revision still uses the old
-# ones, so Terraform forgets them without deleting them. See docs/upgrade-first-release.md.
+# ones, so Terraform forgets them without deleting them. See docs/upgrade.md.
 removed {
   from = azurerm_user_assigned_identity.this
 

@@ -110,7 +110,7 @@
     terraform:
       'modules/postgres: the default of server_version was "17" and is null': a new server still gets 17, and an existing one keeps its version
 
-# Its Go packages, commands and Terraform inputs were replaced before the promises were made; docs/upgrade-first-release.md lists the replacements.
+# Its Go packages, commands and Terraform inputs were replaced before the promises were made; docs/upgrade.md says where the replacements are listed.
 - commit: a0b176f357a313b955bb06eb9d484515b53477a6
   checks: [guide, addresses, data]
   accepted:

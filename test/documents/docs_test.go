@@ -116,7 +116,7 @@ func anchors(t *testing.T, file string) []string {
 func TestEveryPathIsThere(t *testing.T) {
 	t.Parallel()
 	looksLikePath := regexp.MustCompile(`^(worker|coordination|cmd|test|docs|infra|modules|environments)(/[\w.*-]+)*/?$`)
-	for _, name := range []string{"CONTRIBUTING.md", "docs/architecture.md"} {
+	for _, name := range []string{"README.md", "CONTRIBUTING.md", "docs/internals.md"} {
 		count := 0
 		for _, span := range read(t, name).spans() {
 			if looksLikePath.MatchString(span) {
@@ -131,7 +131,7 @@ func TestEveryPathIsThere(t *testing.T) {
 // What a person who was called pastes into any shell.
 func TestTheAccessOfAnOperatorIsThatOfEachLogin(t *testing.T) {
 	t.Parallel()
-	block := regexp.MustCompile("(?s)```sh access\n(.*?)```.*?```sh\n(export ADMIN.*?)```").FindStringSubmatch(read(t, "docs/operations.md").text)
+	block := regexp.MustCompile("(?s)```sh access\n(.*?)```.*?```sh\n(export ADMIN.*?)```").FindStringSubmatch(read(t, "docs/access.md").text)
 	require.NotNil(t, block)
 	programs := t.TempDir()
 	// az keyvault secret show --vault-name VAULT --name NAME ...: a password that tells its name
@@ -146,6 +146,20 @@ func TestTheAccessOfAnOperatorIsThatOfEachLogin(t *testing.T) {
 	for variable, login := range map[string]string{"": "reader", "WORKER_": "worker", "OPERATOR_": "owner"} {
 		for _, service := range services.Names() {
 			require.Contains(t, "\n"+string(said), fmt.Sprintf("\n%s_%sDATABASE_URL=postgres://%s_%s:of-%s-%s@kesita-production.", strings.ToUpper(service), variable, service, login, service, login))
+		}
+	}
+}
+
+// Releases are named by their commits.
+func TestOnlyThePageOnUpgradesNamesARelease(t *testing.T) {
+	t.Parallel()
+	list, err := os.ReadFile(filepath.Join(root, "test/compat/releases.yaml"))
+	require.NoError(t, err)
+	releases := regexp.MustCompile(`(?m)^- commit: (\w{7})`).FindAllStringSubmatch(string(list), -1)
+	require.NotEmpty(t, releases)
+	for _, p := range pages(t) {
+		for _, release := range releases {
+			assert.True(t, p.path == "docs/upgrade.md" || !strings.Contains(p.text, release[1]), "%s names %s", p.path, release[1])
 		}
 	}
 }
@@ -232,12 +246,12 @@ func TestEveryFunctionIsThere(t *testing.T) {
 	inSQL := regexp.MustCompile(`^(?:workflow_coordination\.|select workflow_coordination\.)?([a-z_]+)\(.*\)$`)
 	inGo := regexp.MustCompile(`^(\w+)\.([A-Z]\w+)(?:\(.*\))?$`)
 	counts := [2]int{}
-	for _, span := range read(t, "docs/architecture.md").spans() {
+	for _, span := range append(read(t, "docs/architecture.md").spans(), read(t, "docs/internals.md").spans()...) {
 		if match := inSQL.FindStringSubmatch(span); match != nil {
 			counts[0]++
 			require.Contains(t, sql, "function workflow_coordination."+match[1]+"(", span)
 		}
-		if match := inGo.FindStringSubmatch(span); match != nil {
+		if match := inGo.FindStringSubmatch(span); match != nil && match[1] != "dbos" {
 			counts[1]++
 			require.Regexp(t, `(?m)^(package|type) `+match[1]+`\b`, code, span)
 			require.Regexp(t, `(?m)^(func (\([^)]*\) )?|type |\t)`+match[2]+`\b`, code, span)

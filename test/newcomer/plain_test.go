@@ -17,7 +17,7 @@ func TestReadme_AnOrdinaryDBOSApplicationSurvivesAKilledProcess(t *testing.T) {
 	t.Parallel()
 	lines, dir := commands(t, readme, "plain"), t.TempDir()
 	require.Len(t, lines, 6)
-	write(t, filepath.Join(dir, "main.go"), shown(t, readme, "plain/main.go"))
+	write(t, filepath.Join(dir, "main.go"), linked(t, readme, "plain/main.go"))
 	server, err := postgres.Start(t.Context(), postgres.Options{})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, server.Close(context.Background())) })

@@ -13,7 +13,7 @@ import (
 	"github.com/kesita/platform/test/harness/terminal"
 )
 
-// The guide's two ways to prepare a server of one's own.
+// The two ways of docs/migrations.md to prepare a server of one's own.
 func TestGuide_RunsOnAServerOfOnesOwn(t *testing.T) {
 	t.Parallel()
 	for name, byHand := range map[string]bool{"WithTheAdministratorsURL": false, "WithTheAdministratorsScript": true} {
@@ -29,10 +29,10 @@ func TestGuide_RunsOnAServerOfOnesOwn(t *testing.T) {
 			if byHand {
 				administer(t, server)
 			} else {
-				run(t, example, here.Replace(strings.Join(commands(t, guide, "create"), "\n")))
+				run(t, example, here.Replace(strings.Join(commands(t, migrations, "create"), "\n")))
 			}
 
-			lines := commands(t, guide, "release")
+			lines := commands(t, migrations, "release")
 			require.Contains(t, run(t, example, here.Replace(lines[0])), "now at version 2")
 			worker := terminal.Start(t, shell(example, "exec env "+here.Replace(lines[1])))
 			worker.Await(t, `"operation":"executor_startup","reason":"started"`)

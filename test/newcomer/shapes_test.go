@@ -55,7 +55,7 @@ func buildShapes(t *testing.T) string {
 	run(t, dir, "go mod edit -require "+platform+"@v0.0.0 -replace "+platform+"='"+absolute(t, root)+"' && go mod tidy && go build -buildvcs=false -ldflags=-w -o adopted .")
 	require.LessOrEqual(t, requirements(t, dir)-before, 19, "adoption is light")
 	application := read(t, filepath.Join(dir, "go.mod"))
-	run(t, dir, strings.Join(commands(t, root+"/docs/existing-dbos-application.md", "light")[1:], "\n"))
+	run(t, dir, strings.Join(commands(t, root+"/docs/command-line.md", "light")[1:], "\n"))
 	run(t, dir, "go build -modfile=kesita.mod -buildvcs=false -ldflags=-w -o kesita tool")
 	require.Equal(t, application, read(t, filepath.Join(dir, "go.mod")), "the command line adds nothing")
 	return dir

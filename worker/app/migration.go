@@ -82,7 +82,7 @@ func (m *migration) parseFlags() error {
 	flags.UintVar(&m.number, "database", 0, "migrate only this database of a list, counted from 1")
 	flags.IntVar(&m.shared.APIConnections, "api-connections", provision.APIConnections, "connection limit of the API's login, 0 for none; needs the administrator")
 	flags.IntVar(&m.shared.ReaderConnections, "reader-connections", provision.ReaderConnections, "the same for the reader's login")
-	flags.BoolVar(&m.shared.RevokeLegacyRights, "revoke-legacy-rights", false, "take from API and reader the access to all tables that the first release gave them; see docs/upgrade-first-release.md")
+	flags.BoolVar(&m.shared.RevokeLegacyRights, "revoke-legacy-rights", false, "take from API and reader the access to all tables that the first release gave them; see docs/upgrade.md")
 	err := flags.Parse(m.Args)
 	switch {
 	case err != nil:

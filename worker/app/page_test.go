@@ -18,34 +18,33 @@ import (
 
 const page = "../../docs/configuration.md"
 
-// The page's tables are written by `go generate ./worker/app`.
+// The tables of this page, and of the bundled services' pages, are written by `go generate ./worker/app`.
 //
 //go:generate env UPDATE_PAGES=1 go test -run TestTheConfigurationPageIsCurrent .
 func TestTheConfigurationPageIsCurrent(t *testing.T) {
 	t.Parallel()
-	content, err := os.ReadFile(page)
-	require.NoError(t, err)
-	current := withTable(t, string(content), "settings", settingsTable(t, app.Service{}.Variables()))
-	current = withTable(t, current, "kesita", libraryTable())
+	requireTable(t, page, "settings", settingsTable(t, app.Service{}.Variables()))
+	requireTable(t, page, "kesita", libraryTable())
 	for _, service := range services.All() {
-		current = withTable(t, current, service.Schema, settingsTable(t, service.Settings.Variables()))
+		requireTable(t, "../"+service.Schema+"/README.md", service.Schema, settingsTable(t, service.Settings.Variables()))
 	}
-	if os.Getenv("UPDATE_PAGES") != "" {
-		require.NoError(t, os.WriteFile(page, []byte(current), 0o644))
-		return
-	}
-	require.Equal(t, current, string(content), "stale: run go generate ./worker/app")
 }
 
-// withTable replaces what stands between the marks of this name.
-func withTable(t *testing.T, text, name, table string) string {
+// requireTable compares a table with what stands between the marks of this name.
+func requireTable(t *testing.T, path, name, table string) {
 	t.Helper()
+	content, err := os.ReadFile(path)
+	require.NoError(t, err)
 	begin, end := "<!-- "+name+": begin -->\n", "<!-- "+name+": end -->"
-	before, rest, found := strings.Cut(text, begin)
-	require.True(t, found, "%s has no line %s", page, begin)
-	_, after, found := strings.Cut(rest, end)
-	require.True(t, found, "%s has no line %s", page, end)
-	return before + begin + table + end + after
+	before, rest, found := strings.Cut(string(content), begin)
+	require.True(t, found, "%s has no line %s", path, begin)
+	shown, after, found := strings.Cut(rest, end)
+	require.True(t, found, "%s has no line %s", path, end)
+	if os.Getenv("UPDATE_PAGES") != "" {
+		require.NoError(t, os.WriteFile(path, []byte(before+begin+table+end+after), 0o644))
+		return
+	}
+	require.Equal(t, table, shown, "%s is stale: run go generate ./worker/app", path)
 }
 
 func settingsTable(t *testing.T, list []app.Variable) string {

@@ -20,7 +20,7 @@ type migrateCommand struct {
 	APIConnections    uint16 `name:"api-connections" default:"20" help:"With the administrator's URL: connections that each API login may have, 0 for no limit."`
 	ReaderConnections uint16 `default:"8" help:"The same for each reader login."`
 
-	RevokeLegacyRights bool `help:"Take from API and reader the access to all tables that the first release gave them. Programs built for that release stop working; see docs/upgrade-first-release.md."`
+	RevokeLegacyRights bool `help:"Take from API and reader the access to all tables that the first release gave them. Programs built for that release stop working; see docs/upgrade.md."`
 }
 
 // Help implements kong's help.

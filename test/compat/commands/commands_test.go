@@ -65,9 +65,11 @@ func TestCommands_PlantedChangesAreJudged(t *testing.T) {
 func documented(t *testing.T, tree compat.Tree) []commands.Variable {
 	pages, err := filepath.Glob(filepath.Join(tree.Dir, "docs", "*.md"))
 	require.NoError(t, err)
+	ofServices, err := filepath.Glob(filepath.Join(tree.Dir, "worker", "*", "README.md"))
+	require.NoError(t, err)
 	var variables []commands.Variable
-	for _, page := range pages {
-		variables = append(variables, commands.Variables(tree.Read(t, "docs/"+filepath.Base(page)))...)
+	for _, page := range append(pages, ofServices...) {
+		variables = append(variables, commands.Variables(tree.Read(t, strings.TrimPrefix(page, tree.Dir+"/")))...)
 	}
 	require.NotEmpty(t, variables)
 	return variables

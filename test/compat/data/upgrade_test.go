@@ -55,7 +55,7 @@ func upgrade(t *testing.T, r compat.Release) {
 	awaitNoErrors(t, i, current)
 }
 
-// stepsByHand are those of docs/upgrade-first-release.md for a release without keys and epochs. No later release may need any.
+// stepsByHand are those of docs/upgrade.md for a release without keys and epochs. No later release may need any.
 func stepsByHand(t *testing.T, i *installation.Installation, current installation.Programs) {
 	if i.Key != "" {
 		return

@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	ownPage  = "deploy-your-service.md"
+	ownPage  = "deploy.md"
 	mailHost = "mail.internal.example:8092"
 )
 
@@ -112,8 +112,10 @@ func (s *site) copyTheExample(t *testing.T, name string) {
 	repository := t.TempDir()
 	publish(t, repository)
 	s.follow(t, ownPage, "1. Point the Terraform configurations at the modules", "KESITA=file://"+repository, "VERSION=v1")
-	keepStateLocally(t, s.Foundation)
-	keepStateLocally(t, s.Folder)
+	for _, state := range []string{s.Foundation, s.Folder} {
+		require.FileExists(t, filepath.Join(state, "backend.hcl"))
+		keepStateLocally(t, state)
+	}
 }
 
 // buildTheExample builds the image, and returns the path of its program. The simulation has no registry, so it is handed that program.

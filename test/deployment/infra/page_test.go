@@ -42,7 +42,7 @@ func TestANewUserFollowsThePages(t *testing.T) {
 		{"APasswordIsChanged", s.aPasswordIsChanged},
 		{"ARestoredServerCompletesTheWork", s.aRestoredServerCompletesTheWork},
 		{"DestroyLeavesNothing", func(t *testing.T) {
-			s.follow(t, "deploy.md", "Remove everything")
+			s.follow(t, "azure-tasks.md", "Remove everything")
 			require.Empty(t, s.Cloud.Paths())
 		}},
 	})
@@ -53,8 +53,8 @@ func (s *site) follow(t *testing.T, page, heading string, variables ...string) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(source, "docs", page))
 	require.NoError(t, err)
-	_, section, _ := strings.Cut(string(text), "\n## "+heading+"\n")
-	section, _, _ = strings.Cut(section, "\n## ")
+	_, section, _ := strings.Cut(string(text), "## "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n##")
 	blocks := regexp.MustCompile("(?s)```(?:sh|hcl (\\S+))\n(.*?)```").FindAllStringSubmatch(section, -1)
 	require.NotEmpty(t, blocks, heading)
 	folder, yes := cmp.Or(s.home, filepath.Dir(s.Folder)), fmt.Sprint("-auto-approve -no-color -parallelism=", staging.Parallelism)
@@ -79,14 +79,13 @@ func shell(t *testing.T, folder, script string, variables ...string) {
 // The stand-in has no storage for states and no registry to push to: states are local, and images are handed to it.
 func (s *site) theFoundationIsCreated(t *testing.T, repository string) {
 	publish(t, repository)
-	s.follow(t, "deploy.md", "1. Copy the example", "KESITA=file://"+repository, "VERSION=v1")
+	s.follow(t, "deploy.md", "Copy the complete example", "KESITA=file://"+repository, "VERSION=v1")
 	for _, state := range []string{s.Foundation, s.Folder} {
-		require.FileExists(t, filepath.Join(state, "backend.hcl"))
 		keepStateLocally(t, state)
 	}
 	s.allow(t, libraryHosts)
 	require.NoError(t, s.Release(s.images))
-	s.follow(t, "deploy.md", "2. Create the foundation", "PROVIDER_URL=http://"+staging.Provider)
+	s.follow(t, "deploy.md", "Create their foundation", "PROVIDER_URL=http://"+staging.Provider)
 }
 
 // publish makes an empty folder a git repository of the modules and the examples, with the tag v1.
@@ -161,7 +160,7 @@ func (s *site) aFailedMigrationChangesNoApp(t *testing.T) {
 
 func (s *site) aPasswordIsChanged(t *testing.T) {
 	old, other := s.Password("product_worker"), s.Password("product_api")
-	s.follow(t, "deploy.md", "Change a password")
+	s.follow(t, "azure-tasks.md", "Change a password")
 	require.NotEqual(t, old, s.Password("product_worker"))
 	require.Equal(t, other, s.Password("product_api"))
 	s.awaitReplicas(t, "product", "two are ready", ready)

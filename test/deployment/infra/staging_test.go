@@ -85,7 +85,7 @@ func (s *site) noneIsReadyTooEarly(t *testing.T) {
 	for _, service := range staging.Services() {
 		s.holdStart(t, service, &first)
 	}
-	s.follow(t, "deploy.md", "4. Start the workers")
+	s.follow(t, "deploy.md", "Start their workers")
 	for _, service := range staging.Services() {
 		require.True(t, ready(s.replicas(service)), service)
 		for _, one := range s.replicas(service) {

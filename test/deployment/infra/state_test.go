@@ -48,7 +48,7 @@ func TestTheStateOfStagingSurvivesItsAccidents(t *testing.T) {
 		{"ADiskThatGrewStaysAsItIs", s.aDiskThatGrewStays},
 		{"NoPlanDeletesTheServer", s.noPlanDeletesTheServer},
 		{"DestroyLeavesNothing", func(t *testing.T) {
-			s.follow(t, "deploy.md", "Remove everything")
+			s.follow(t, "azure-tasks.md", "Remove everything")
 			require.Equal(t, before, s.Cloud.Paths())
 		}},
 	})
@@ -120,7 +120,7 @@ func (s *site) thePageRegistersWhatIsUsed(t *testing.T) {
 }
 
 // Azure goes on with what Terraform does not wait for any more: the app is there and not in the state. The next apply says
-// so, and names what to import (docs/deploy.md).
+// so, and names what to import (docs/azure-tasks.md).
 func (s *site) aCancelledCreationIsCompleted(t *testing.T) {
 	s.cancelled(t)
 	await(t, "Azure has made the app", func() bool {

@@ -1,6 +1,6 @@
 // Kubernetes is make kubernetes, make pipeline, make autoscaling and make cluster. It starts a cluster or takes the one that is named,
 // brings the images there, runs tests of package suite, and removes what was created, also after a failure or an interrupt. Run it in
-// the repository's root. See docs/verify.md.
+// the repository's root. See test/deployment/README.md.
 package main
 
 import (

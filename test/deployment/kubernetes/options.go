@@ -98,7 +98,7 @@ func (o options) checkNamedCluster() error {
 			return errors.New("a privileged pod kills and freezes the workers: say how its image reaches the cluster, " +
 				"with REGISTRY=HOST/PATH or LOAD=COMMAND, or write WITHOUT=signals (docs/verify.md)")
 		}
-		return errors.New("say how images reach the cluster: REGISTRY=HOST/PATH, or LOAD='kind load image-archive' (docs/verify.md)")
+		return errors.New("say how images reach the cluster: REGISTRY=HOST/PATH, or LOAD='kind load image-archive' (test/deployment/README.md)")
 	case o.registry != "":
 		if _, err := name.NewRepository(o.registry+"/product", name.StrictValidation); err != nil || strings.HasSuffix(o.registry, "/") {
 			return fmt.Errorf("REGISTRY must be a host with an optional path, such as localhost:5001/kesita, and is %q", o.registry)

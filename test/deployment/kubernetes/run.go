@@ -116,7 +116,7 @@ func (r *run) builder() images.Builder {
 
 func (r *run) startCluster(ctx context.Context) (*cluster.Cluster, error) {
 	if err := cluster.Check(); err != nil {
-		return nil, fmt.Errorf("%w; name a cluster instead, with make kubernetes KUBECONFIG=FILE (docs/verify.md)", err)
+		return nil, fmt.Errorf("%w; name a cluster instead, with make kubernetes KUBECONFIG=FILE (test/deployment/README.md)", err)
 	}
 	logs := filepath.Join(r.part.results(), "cluster")
 	if err := os.RemoveAll(logs); err != nil {

@@ -76,11 +76,11 @@ func (p *pipeline) build(t *testing.T) release.Digests {
 	return built
 }
 
-// pushByHand follows step 3 of docs/deploy.md, with a registry that is empty. The repository's kesita is a small one, so ours stands in.
+// pushByHand follows "Push their images" in docs/deploy.md, with a registry that is empty. The repository's kesita is a small one, so ours stands in.
 func (p *pipeline) pushByHand(t *testing.T, wanted release.Digests) {
 	folder, address := t.TempDir(), actions.Registry(t, true)
 	write(t, `{"foundation": {"registry": {"login_server": "`+address+`"}}}`, folder, "workers/foundation.auto.tfvars.json")
-	step := strings.ReplaceAll(actions.Block(t, source, "deploy.md", "registry="), "go run ./cmd/kesita", "kesita")
+	step := strings.ReplaceAll(actions.Block(t, source, "deploy.md", `registry="$(jq -r .foundation.registry.login_server workers/`), "go run ./cmd/kesita", "kesita")
 	said, err := p.Shell(t, folder, "git clone --quiet "+p.Root+" kesita\n"+step)
 	require.NoError(t, err, said)
 	pushed, err := release.Read(filepath.Join(folder, "workers"))

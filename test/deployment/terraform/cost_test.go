@@ -38,7 +38,7 @@ func amountsOf(t *testing.T, foundation, workers planned) amounts {
 
 func requireCosts(t *testing.T, staging, production amounts) {
 	t.Helper()
-	const page, hours = "docs/cost.md", 730
+	const page, hours = "docs/deploy.md", 730
 	var table strings.Builder
 	table.WriteString("| what | price of one | staging | production | changed by |\n| --- | --- | --- | --- | --- |\n")
 	var small, large float64

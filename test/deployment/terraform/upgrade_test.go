@@ -172,7 +172,7 @@ func TestUpgrade_TheFirstFoundationIsRefusedBeforeAnythingChanges(t *testing.T) 
 	u.useModules(t, source)
 	u.call(t, "a0b176f/foundation/upgraded")
 	said := u.refusal(t, "root")
-	require.Contains(t, said, "Follow docs/upgrade-first-release.md")
+	require.Contains(t, said, "Follow docs/upgrade.md")
 	require.NotRegexp(t, `(flexible_server|alert_v2)\S* (will be destroyed|must be replaced)`, said)
 }
 

@@ -29,7 +29,7 @@ type deployment struct {
 func at(t *testing.T, folder string, variables []string) *deployment {
 	environ := env.ToMap(variables)
 	for _, name := range []string{"ARM_SUBSCRIPTION_ID", "ARM_TENANT_ID", "SOURCE"} {
-		require.NotEmpty(t, environ[name], "%s is not set: see docs/verify.md", name)
+		require.NotEmpty(t, environ[name], "%s is not set: see test/deployment/README.md", name)
 	}
 	for _, name := range []string{"backend.hcl", "foundation.auto.tfvars.json"} {
 		require.FileExists(t, filepath.Join(folder, name), "see docs/verify.md")

@@ -28,7 +28,7 @@ import (
 	"github.com/kesita/platform/worker/product/contract"
 )
 
-// inStandIn makes what docs/verify.md asks of a subscription: the foundation, images, a provider and a document.
+// inStandIn makes what test/deployment/README.md asks of a subscription: the foundation, images, a provider and a document.
 func inStandIn(t *testing.T) *deployment {
 	t.Log("against the stand-in: compiling, then applying staging; this takes minutes")
 	require.NoError(t, staging.FetchPostgres(t.Context(), root))

@@ -72,13 +72,15 @@ func testOwn(t *testing.T) {
 	}
 }
 
-func TestThePageHasEveryStep(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root, "docs", "verify.md"))
+func TestThePagesHaveEveryStep(t *testing.T) {
+	bundled, err := os.ReadFile(filepath.Join(root, "test", "deployment", "README.md"))
+	require.NoError(t, err)
+	own, err := os.ReadFile(filepath.Join(root, "docs", "verify.md"))
 	require.NoError(t, err)
 	for _, step := range scenario.Steps() {
-		require.Contains(t, string(page), "| `"+step.Name+"` |")
+		require.Contains(t, string(bundled), "`"+step.Name+"`")
 	}
 	for _, step := range scenario.OwnSteps(request.Request{}) {
-		require.Contains(t, string(page), "| `"+step.Name+"` |")
+		require.Contains(t, string(own), "| `"+step.Name+"` |")
 	}
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func operationsPage(t *testing.T) string {
+func accessPage(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile(root + "/docs/operations.md")
+	text, err := os.ReadFile(root + "/docs/access.md")
 	require.NoError(t, err)
 	return string(text)
 }
@@ -38,10 +38,10 @@ func (s *scene) requireLogFilters(t *testing.T, alert string) {
 	require.Regexp(t, filter[1], logs.String())
 }
 
-// runBlock runs a block of docs/operations.md and then a command, with a script in place of one program.
+// runBlock runs a block of docs/access.md and then a command, with a script in place of one program.
 func runBlock(t *testing.T, name, command, program, script string) []byte {
 	t.Helper()
-	block := regexp.MustCompile("(?s)```sh " + name + "\n(.*?)```").FindStringSubmatch(operationsPage(t))
+	block := regexp.MustCompile("(?s)```sh " + name + "\n(.*?)```").FindStringSubmatch(accessPage(t))
 	require.NotNil(t, block)
 	programs := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(programs, program), []byte(script), 0o600))

@@ -1,4 +1,4 @@
-# The first of two states: network, vault, registry and database server. Kesita's docs/deploy-your-service.md says how to apply it.
+# The first of two states: network, vault, registry and database server. Kesita's docs/deploy.md says how to apply it.
 module "foundation" {
   source = "../../../../infra/foundation"
 

@@ -42,7 +42,7 @@ func TestPublic_IsClosedToADatabasesOwnerUntilTheGuideGrantsIt(t *testing.T) {
 	said, _ = psql(t, server.URL("other", "made-up", "other"), string(tables))
 	require.Contains(t, said, "permission denied for schema public")
 
-	page, err := os.ReadFile(root + "docs/deploy-your-service.md")
+	page, err := os.ReadFile(root + "docs/deploy.md")
 	require.NoError(t, err)
 	statements := regexp.MustCompile("(?s)```sql\n(.*?)```").FindSubmatch(page)
 	require.NotNil(t, statements)

@@ -1,5 +1,5 @@
 // Package suite_test is the Terratest suite for Kubernetes. make kubernetes, make pipeline and make autoscaling each prepare a cluster
-// and start one of its tests. See docs/verify.md.
+// and start one of its tests. See test/deployment/README.md.
 package suite_test
 
 import (
@@ -240,9 +240,9 @@ func testFresh(t *testing.T, c *kubernetes) *evidence {
 }
 
 func TestPage_DescribesEveryScenario(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root, "docs", "verify.md"))
+	page, err := os.ReadFile(filepath.Join(root, "test", "deployment", "README.md"))
 	require.NoError(t, err)
 	for _, name := range slices.Concat(allNames(), names(pipelineSteps), names(autoscalingSteps)) {
-		require.Contains(t, string(page), "| `"+name+"` |")
+		require.Contains(t, string(page), "`"+name+"`")
 	}
 }

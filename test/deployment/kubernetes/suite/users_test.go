@@ -56,7 +56,7 @@ func (s *site) grant(t *testing.T, state string, to parts, services ...string) {
 	}
 	clusterWide := []string{"clusterrolebinding,clusterrole", s.namespace + "-definitions"}
 	t.Cleanup(func() { s.kubectl(t, append([]string{"delete", "--ignore-not-found"}, clusterWide...)...) })
-	shell := exec.CommandContext(t.Context(), "sh", "-euc", actions.Block(t, root, "kubernetes.md", "kubectl create clusterrole"))
+	shell := exec.CommandContext(t.Context(), "sh", "-euc", actions.Block(t, root, "../infra/kubernetes/README.md", "kubectl create clusterrole"))
 	shell.Env = append(os.Environ(), "PATH="+filepath.Dir(s.program)+":"+os.Getenv("PATH"), "NAMESPACE="+s.namespace, "STATE="+state,
 		"REVIEW="+to.review.name, "PLAN="+to.plan.name, "APPLY="+to.apply.name, "ROLLOUTS="+strings.Join(rollouts, ","))
 	said, err := shell.CombinedOutput()

@@ -1,5 +1,5 @@
 // Package scenario holds the tests that a staging environment must pass on every platform. The suites for Azure and for Kubernetes
-// both run them, each with its own Platform. See docs/verify.md. It is not meant for services.
+// both run them, each with its own Platform. See test/deployment/README.md. It is not meant for services.
 package scenario
 
 import (
@@ -79,7 +79,7 @@ func (s *Staging) Open(t *testing.T, locate func(service, login string) string) 
 	s.product, err = pgxpool.New(t.Context(), env.ToMap(s.environ)["PRODUCT_OPERATOR_DATABASE_URL"])
 	require.NoError(t, err)
 	t.Cleanup(s.product.Close)
-	require.NoError(t, s.product.Ping(t.Context()), "this machine must be in staging's network: see docs/verify.md")
+	require.NoError(t, s.product.Ping(t.Context()), "this machine must be in staging's network: see test/deployment/README.md")
 	s.Kesita(t, "", "tenant", "create", tenant)
 	s.environ = append(s.environ, "TENANT_KEY="+strings.TrimSpace(string(s.Kesita(t, "", "tenant", "grant", tenant, "suite"))))
 }
