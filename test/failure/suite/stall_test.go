@@ -101,7 +101,7 @@ func forCapacity(t *testing.T, d *fixture.Database, o *harness.Observer) {
 func forRate(t *testing.T, d *fixture.Database, o *harness.Observer) {
 	o.Exec(t, `update dbos.queues set rate_limit_max = 1, rate_limit_period_sec = 3600 where name = 'orders'`)
 	// The SDK looks at its queues once a second: the first claim that counts uses the rate up.
-	for i := 0; o.Text(t, `select count(*) from dbos.workflow_status where rate_limited`) == "0"; i++ {
+	for i := 0; o.Text(t, `select count(*) from workflow_coordination.recent_start`) == "0"; i++ {
 		id := fmt.Sprint("first", i)
 		harness.Submit(t, d, "orders", "shop.parent", id)
 		o.AwaitStatus(t, "SUCCESS", id)
