@@ -101,10 +101,12 @@ select a.step_name as step, a.since, (a.tries ->> 'Begun')::integer as try, true
 
 -- name: cancelled_runs
 -- The cancelled workflows of a queue ($1) whose steps are still running on a live worker, where they keep their slots.
--- The SDK's cancellation clears the queue name, so such a workflow counts against every queue.
+-- The SDK's cancellation clears the queue name, so such a workflow counts against every queue. As a join, the
+-- subquery could read the whole history.
 select distinct s.workflow_id
-  from workflow_coordination.slow_step s join workflow_coordination.executor e using (executor_id) join dbos.workflow_status w on w.workflow_uuid = s.workflow_id
- where e.state = 'active' and e.expires_at > clock_timestamp() and (w.status = 'CANCELLED' and coalesce(w.queue_name, $1) = $1) is true
+  from workflow_coordination.slow_step s join workflow_coordination.executor e using (executor_id)
+ where e.state = 'active' and e.expires_at > clock_timestamp()
+   and (select w.status = 'CANCELLED' and coalesce(w.queue_name, $1) = $1 from dbos.workflow_status w where w.workflow_uuid = s.workflow_id)
  order by 1
 
 -- name: sdk_wait
