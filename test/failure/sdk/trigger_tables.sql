@@ -4,8 +4,8 @@ set local check_function_bodies = off;
 create schema dbos;
 create table dbos.workflow_status (
     status text, class_name text, config_name text, parent_workflow_id text, queue_name text, queue_partition_key text, priority int,
-    executor_id text
+    workflow_uuid text, executor_id text, deduplication_id text, rate_limited boolean
 );
 create table dbos.notifications (message_uuid text, topic text);
-create table dbos.operation_outputs (function_name text);
+create table dbos.operation_outputs (workflow_uuid text, function_name text, child_workflow_id text);
 create table dbos.workflow_events ();
