@@ -78,7 +78,7 @@ func TestThePagesHaveEveryStep(t *testing.T) {
 	own, err := os.ReadFile(filepath.Join(root, "docs", "verify.md"))
 	require.NoError(t, err)
 	for _, step := range scenario.Steps() {
-		require.Contains(t, string(bundled), "`"+step.Name+"`")
+		require.Contains(t, string(bundled)+string(own), "| `"+step.Name+"` |")
 	}
 	for _, step := range scenario.OwnSteps(request.Request{}) {
 		require.Contains(t, string(own), "| `"+step.Name+"` |")

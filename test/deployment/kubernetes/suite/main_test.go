@@ -242,7 +242,9 @@ func testFresh(t *testing.T, c *kubernetes) *evidence {
 func TestPage_DescribesEveryScenario(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(root, "test", "deployment", "README.md"))
 	require.NoError(t, err)
+	guide, err := os.ReadFile(filepath.Join(root, "docs", "verify.md")) // it has the scenarios that any service can run
+	require.NoError(t, err)
 	for _, name := range slices.Concat(allNames(), names(pipelineSteps), names(autoscalingSteps)) {
-		require.Contains(t, string(page), "`"+name+"`")
+		require.Contains(t, string(page)+string(guide), "| `"+name+"` |")
 	}
 }
