@@ -33,3 +33,12 @@ func TestARunIsGoodWhenEachTestPassed(t *testing.T) {
 	require.Equal(t, 1, run([]string{"-run=TestIsNotThere", "./testdata/mixed"}, &out))
 	require.Equal(t, 1, run([]string{"./testdata/nowhere"}, &out))
 }
+
+func TestAPackageThatTimesOutSaysWhichTestsWereRunning(t *testing.T) {
+	t.Setenv("FAILURES", "")
+	var out strings.Builder
+	require.Equal(t, 1, run([]string{"-timeout=2s", "./testdata/hanging"}, &out))
+	require.Contains(t, out.String(), "test timed out after 2s")
+	require.Contains(t, out.String(), "TestHangs")
+	require.Contains(t, out.String(), "its last words")
+}

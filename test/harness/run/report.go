@@ -60,11 +60,30 @@ func (r *report) add(e event) (said bool) {
 	case "output":
 		r.output[of] = append(r.output[of], e.Output)
 	case "pass", "fail", "skip":
+		if e.Test == "" {
+			r.unfinished(e.Package)
+		}
 		delete(r.running, of)
 		said = r.ended(e, result{of.pkg, of.test, time.Duration(e.Elapsed * float64(time.Second))})
 		delete(r.output, of)
 	}
 	return said
+}
+
+// unfinished prints and forgets the tests that were still running when their package ended. After a timeout or a crash, go test reports
+// no result for them, and puts the reason into the output of one of them.
+func (r *report) unfinished(pkg string) {
+	byName := func(a, b result) int { return cmp.Compare(a.test, b.test) }
+	for _, of := range slices.SortedFunc(maps.Keys(r.output), byName) {
+		if of.pkg != pkg || of.test == "" {
+			continue
+		}
+		if text := shorten(r.output[of]); len(text) > 0 {
+			fmt.Fprintf(r.out, "UNFINISHED  %s\n%s", of, strings.Join(text, ""))
+		}
+		delete(r.output, of)
+		delete(r.running, of)
+	}
 }
 
 // ended takes the result of a test or a package.
