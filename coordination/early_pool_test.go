@@ -29,13 +29,13 @@ import (
 const aNote = `insert into note default values`
 
 // adoptedWithNotes returns an adopted database with a table, which the API's login may write too. The owner has no
-// rights over that login's sessions.
+// rights over that login's sessions. Like an ordinary login, it inherits the rights of a role that a test grants it.
 func adoptedWithNotes(t *testing.T) *fixture.Database {
 	t.Helper()
 	d := adopted(t)
 	d.Exec(t, d.OwnerURL, `create table note ()`)
 	d.Exec(t, d.AdminURL, `grant all on note to public; grant usage on schema public to public; grant connect on database "`+d.Name+`" to public`)
-	d.Exec(t, d.AdminURL, `revoke `+d.API.Name+`, pg_signal_backend from `+d.Owner.Name)
+	d.Exec(t, d.AdminURL, `revoke `+d.API.Name+`, pg_signal_backend from `+d.Owner.Name+`; alter role `+d.Owner.Name+` inherit`)
 	return d
 }
 

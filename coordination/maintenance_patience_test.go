@@ -59,7 +59,10 @@ func TestPatience_ADiscardedRunRecordsNoOutcomeHoweverLongTheServerIsReadOnly(t 
 	b, pace := newBank(t, true), timing.Production().Scale(0.1)
 	a := b.prepare(t, pace)
 	order := func(ctx dbos.Context, id string) (string, error) {
-		err := a.scripted(ctx, id, "debit", b.await("begin"), execute(addOrder, "debit"), b.await("end"))
+		err := a.step(ctx, "debit", func(ctx context.Context) error {
+			defer a.count("step ended")
+			return inTurn(b.await("begin"), execute(addOrder, "debit"), b.await("end"))(ctx, a, id)
+		})
 		a.count("returned")
 		return "", err
 	}
@@ -76,9 +79,11 @@ func TestPatience_ADiscardedRunRecordsNoOutcomeHoweverLongTheServerIsReadOnly(t 
 	setReadOnly("on")
 	require.NoError(t, b.server.Restart(t.Context()))
 	close(b.gate("begin"))
-	awaitRuns(t, "returned", 1, a)
+	awaitRuns(t, "step ended", 1, a)
 	a.awaitLongOutage(t, pace)
 	setReadOnly("off")
+	// DBOS 1.4 returns during the outage. A release that locks the workflow's row before a checkpoint repeats that lock until now.
+	awaitRuns(t, "returned", 1, a)
 
 	o := harness.Watch(t, b.d)
 	harness.Await(t, "the SDK has stopped trying to record the outcome", func() bool {

@@ -102,7 +102,7 @@ func TestAdopt_NamesTheLoginsWhoseSessionsAPeerCouldNotEnd(t *testing.T) {
 	t.Parallel()
 	p := newAdopted(t)
 	require.Empty(t, p.adopt(t, shop()).Unstoppable, "one login")
-	p.Exec(t, p.AdminURL, fmt.Sprintf(`revoke %[2]s, pg_signal_backend from %[1]s;
+	p.Exec(t, p.AdminURL, fmt.Sprintf(`revoke %[2]s, pg_signal_backend from %[1]s; alter role %[1]s inherit;
 		grant usage on schema dbos to %[2]s; grant all on all tables in schema dbos to %[2]s`, p.Owner.Name, p.Worker.Name))
 	require.Equal(t, []string{p.Worker.Name}, p.adopt(t, shop()).Unstoppable)
 	id, _ := p.register(t, p.WorkerURL, "v1")
