@@ -73,6 +73,11 @@ func adapt(text string) (adapted string, tests []sdkTest) {
 		switch name := function.FindStringSubmatch(body)[1]; {
 		case name == "setupDBOS":
 			return strings.ReplaceAll(body, " NewContext(", " OpenForTest(")
+		case name == "TestRecvStepConflict":
+			// It cancels a workflow that it takes to be waiting, but Recv may still be recording its deadline. The lease check widens that gap.
+			tests = append(tests, sdkTest{name: name})
+			const waiting = "return sysDB.RecvNotifier.WaiterCount(payload) == 1"
+			return strings.ReplaceAll(body, waiting, "steps, _ := GetWorkflowSteps(dbosCtx, workflowID); "+waiting+" && len(steps) == 1")
 		case slices.Contains(selfOpening(), name):
 			tests = append(tests, sdkTest{name: name})
 			return strings.ReplaceAll(body, " NewContext(", " openInTheTestsDatabase(")

@@ -45,7 +45,7 @@ func TestTheSDKsOwnTestsPassThroughNewContext(t *testing.T) {
 		for _, test := range failed {
 			t.Run(test.name, func(t *testing.T) {
 				if s.run(t, test) != nil {
-					require.NoError(t, s.run(t, test))
+					require.NoError(t, s.run(t, test), "repeat it with -run 'ThroughNewContext//^%s$', because the group \"alone\" is empty by itself", test.name)
 				}
 			})
 		}
