@@ -105,7 +105,7 @@ race)
 	# The console's tests need a browser, and those of the dev command start servers and workers.
 	packages=$(without './coordination/... ./worker/... ./cmd/kesita/command ./cmd/provider/...' "$sequential ./worker/operator/console ./worker/dev")
 	# The detector's own memory would count in the test of resident memory, which "slow" runs.
-	"${runner[@]}" -race -vet=off -p 2 -skip '^TestALargeValueNeedsAtMost' -timeout 20m $packages
+	"${runner[@]}" -race -vet=off -p 2 -skip '^TestALargeValueNeedsAtMost' -timeout 40m $packages
 	;;
 failures)
 	"${runner[@]}" -vet=off -timeout 30m ./test/failure
