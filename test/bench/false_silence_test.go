@@ -3,6 +3,7 @@ package bench_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -49,12 +50,30 @@ func hushes() []hush {
 	}
 }
 
+// occupy submits workflows until the executor has claimed one. That one waits in a step until finish is called.
+func (c crew) occupy(executor string) (finish func()) {
+	for {
+		id := uuid.NewString()
+		harness.Submit(c.t, c.d, "orders", "shop.order", id)
+		c.o.AwaitOrder(c.t, "run/"+id+"/ship")
+		finish = func() {
+			c.o.Open(c.t, id)
+			c.o.AwaitStatus(c.t, "SUCCESS", id)
+		}
+		if c.o.Holder(c.t, id) == executor {
+			return finish
+		}
+		finish()
+	}
+}
+
 // hush returns for how many seconds the worker was silent at most, and 1 if it was taken over.
 func (c crew) hush(h hush) (silent, taken float64) {
 	const quiet = `coalesce((select extract(epoch from clock_timestamp() - max(query_start)) from pg_stat_activity where application_name = 'kesita:' || $1), 0)`
 	network, through := harness.Between(c.t, c.d.WorkerURL)
 	executor, before := c.hire(through), number(c.t, c.o, takenEarly)
 	c.networks[executor] = network
+	defer c.occupy(executor)() // a silent worker without work is never taken over early
 	last(rand.N(timing.Look))
 	end := h.begin(c, c.workers[executor], network)
 	for began := time.Now(); time.Since(began) < h.length; last(min(timing.Look/5, h.length-time.Since(began))) {
@@ -84,6 +103,7 @@ func BenchmarkFalseSilences(b *testing.B) {
 		}
 		return found
 	})
+	require.Positive(b, slices.Max(slices.Concat(all[:len(kinds)]...)), "even the longest pause caused no takeover, so the table shows nothing")
 	var rows []string
 	for i, kind := range kinds {
 		rows = append(rows, fmt.Sprintf("%s | %d | %d", kind.name, len(all[i]), all[i].above(0)))
