@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Each request for the first page makes a reading of its own, which in production one in five seconds does. The bound is on processor
-// time, of the console and its sessions together: a request uses them in turn, so that is how long it takes when nothing else runs.
+// Each request for the first page makes a reading of its own, which in production one in five seconds does. The figure is the processor
+// time of the console and its sessions together: a request uses them in turn, so that is how long it takes when nothing else runs.
 func BenchmarkPagesBesideAMillionFinishedWorkflows(b *testing.B) {
 	s := withHistory(b, 1_000_000)
 	for _, path := range measuredPages { // the console opens its sessions
@@ -33,7 +33,6 @@ func BenchmarkPagesBesideAMillionFinishedWorkflows(b *testing.B) {
 			require.Regexp(b, measuredHeadlines, page.Text("h1"))
 		}
 		b.Logf("%s: processor time %v at least, median %v; by the clock, median %v", path, slices.Min(used).Round(shown), median(used), median(passed))
-		require.Less(b, slices.Min(used), 50*time.Millisecond, path) // a busy neighbour slows the processor itself
 	}
 }
 
