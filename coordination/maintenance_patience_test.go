@@ -2,6 +2,8 @@ package coordination_test
 
 import (
 	"context"
+	"reflect"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -54,6 +56,14 @@ func TestPatience_ASessionThatWasOpenedOnAStandbyFailsNoStepOnceThePrimaryIsBack
 	require.Equal(t, "SUCCESS", endOf(t, o, "own quick"))
 }
 
+// locksBeforeCheckpoint reports whether the SDK is 1.6 or later, which locks the workflow's row before it records a step. A read-only
+// server refuses that lock, so a failed step returns only after the outage.
+func locksBeforeCheckpoint() bool {
+	function := runtime.FuncForPC(reflect.ValueOf(dbos.NewContext).Pointer())
+	source, _ := function.FileLine(function.Entry())
+	return !strings.Contains(source, "@v1.4.") && !strings.Contains(source, "@v1.5.")
+}
+
 func TestPatience_ADiscardedRunRecordsNoOutcomeHoweverLongTheServerIsReadOnly(t *testing.T) {
 	t.Parallel()
 	b, pace := newBank(t, true), timing.Production().Scale(0.1)
@@ -80,9 +90,11 @@ func TestPatience_ADiscardedRunRecordsNoOutcomeHoweverLongTheServerIsReadOnly(t 
 	require.NoError(t, b.server.Restart(t.Context()))
 	close(b.gate("begin"))
 	awaitRuns(t, "step ended", 1, a)
+	if !locksBeforeCheckpoint() {
+		awaitRuns(t, "returned", 1, a)
+	}
 	a.awaitLongOutage(t, pace)
 	setReadOnly("off")
-	// DBOS 1.4 returns during the outage. A release that locks the workflow's row before a checkpoint repeats that lock until now.
 	awaitRuns(t, "returned", 1, a)
 
 	o := harness.Watch(t, b.d)
