@@ -6,89 +6,11 @@
 # nightly:  slow checks that add little to those of a newer release. Only `make compat FORMATS=1`, a part of `make check`, runs them.
 # accepted: by check, differences that break no user and new names of machinery, each with the reason. The key is the line that the check reports.
 
+- commit: 56eface97c5873ee90aa786ed8aee8ecc073a798
+
 - commit: ba3f66a3c5c4c6dab4c45397e526c1b11f78cb1b
+  nightly: [output, rolling]
   accepted:
-    machinery:
-      coordination/lease.Identity.ReadCommits is new: Package coordination calls it when a worker opens, and it sets an unexported field of Identity.
-      coordination/timing.Timing.ConnectAny is new: Packages coordination and lease share this timeout, which has to scale with the profile.
-      coordination/recovery.LostWorkers.WatchPeers is new: &watch
-        Package coordination starts the poll of the peers through it, so that every takeover begins in package recovery.
-      coordination/recovery.Watch is new: *watch
-      coordination/recovery.Watch.Journal is new: *watch
-      coordination/recovery.Watch.Lease is new: *watch
-      coordination/recovery.Watch.MayVanish is new: *watch
-      coordination/recovery.Watch.Polled is new: *watch
-      coordination/recovery.Watch.Silence is new: *watch
-      coordination/journal.Journal.NoteClosures is new: &replay The replay check needs it, and only package journal reads and writes the tables.
-      coordination/journal.Journal.Closures is new: *replay
-      coordination/journal.Journal.RecordedWorkers is new: *replay
-      coordination/journal.RecordedWorker is new: *replay
-      coordination/journal.RecordedWorker.Digest is new: *replay
-      coordination/journal.RecordedWorker.From is new: *replay
-      coordination/journal.RecordedWorker.Until is new: *replay
-      coordination/journal.Snapshot.Results is new: *replay
-      coordination/journal.StoredStep.Queue is new: *replay
-      coordination/event.CannotEndSessions is new: &signal The catalog of log lines has a constant for each reason, and programs match lines by it.
-      coordination/event.NeedsSignalRight is new: *signal
-      coordination/event.MultixactMembers is new: *signal
-      coordination/inspect.UnendableSession is new: &check Each check of doctor has a constant, and the console goes by it.
-      coordination/inspect.MultixactMembers is new: *check
-      coordination/event.MessagesUnread is new: *signal
-      coordination/journal.Journal.SearchUnread is new: &tables Packages coordination, inspect and operator need it, and only package journal knows the tables of DBOS.
-      coordination/journal.Unread is new: *tables
-      coordination/journal.Unread.Messages is new: *tables
-      coordination/journal.Unread.Topics is new: *tables
-      coordination/journal.Situation.Unread is new: *tables
-      coordination/journal.QueueLimit.Open is new: *tables
-      coordination/journal.QueueLimit.Period is new: *tables
-      coordination/journal.QueueLimit.Starts is new: *tables
-      coordination/journal.QueueRoom.OpenLimit is new: *tables
-      coordination/journal.QueueRoom.OpenUsed is new: *tables
-      coordination/journal.Fork.Check is new: *tables
-      coordination/journal.Operator.RetryDoubts is new: *tables
-      coordination/journal.SubmitOrReplace is new: &kit Package workflow and its test kit reach the journal through it.
-      coordination/journal.Request.EncodeWithKey is new: *kit
-      coordination/journal.Wait.Closes is new: *kit
-      coordination/journal.Manual.ClaimIf is new: *kit
-      coordination/journal.Work.Partition is new: *kit
-      coordination/journal.Work.Queue is new: *kit
-      coordination/journal.ForTime is new: &store Package workflow and the test kit reach the journal only through these types.
-      coordination/journal.Wait.Tries is new: *store
-      coordination/journal.Tries is new: *store
-      coordination/journal.Tries.Begun is new: *store
-      coordination/journal.Tries.Counted is new: *store
-      coordination/journal.Tries.Backoff is new: *store
-      coordination/journal.Tries.Spent is new: *store
-      coordination/journal.Tries.Fault is new: *store
-      coordination/journal.Gatherer is new: *store
-      coordination/journal.Gatherer.AwaitChildren is new: *store
-      coordination/journal.Gatherer.Results is new: *store
-      coordination/journal.Situation.CancelledRuns is new: Package inspect explains a workflow from its Situation.
-      coordination/timing.QuickSearch is new: Package dispatch needs it, and all durations are in package timing.
-      coordination/timing.GuardRemoval is new: &duration Package migrate needs it, and all durations are in package timing.
-      coordination/timing.LongestFreeze is new: *duration
-      coordination/journal.Journal.HasSuccessor is new: &query Package coordination needs this statement, and only package journal knows the SDK's tables.
-      coordination/journal.Journal.AnyDue is new: *query
-      coordination/journal.Journal.Awaited is new: *query
-      coordination/journal.Journal.MayEndEarly is new: *query
-      coordination/journal.Journal.NoteMoves is new: *query
-      coordination/journal.Journal.NoteSDKProcess is new: *query
-      coordination/timing.LongestSDKRetry is new: Package monitor needs it, and all durations are in package timing.
-      coordination/event.ReplayBlocked is new: *signal
-      coordination/event.ServerChanged is new: *signal
-      coordination/journal.Journal.CheckRuns is new: Package coordination checks its runs through it, and only package journal knows the tables of DBOS.
-      coordination/lease.Config.Check is new: &rejoin Package coordination takes part in the renewal that follows an outage through it.
-      coordination/lease.Config.AwaySince is new: *rejoin
-      coordination/lease.Config.Failed is new: *rejoin
-      coordination/lease.Config.Patient is new: *rejoin
-      coordination/lease.Change is new: *rejoin
-      coordination/lease.Change.Crashed is new: *rejoin
-      coordination/lease.Change.Kept is new: *rejoin
-      coordination/lease.Identity.ConnectionLimit is new: Package coordination sizes its pools by it.
-      coordination/monitor.Watchdog.Excuse is new: &excuse Package coordination tells the watchdog of an outage through it.
-      coordination/monitor.Watchdog.BePatient is new: *excuse
-      coordination/monitor.Watchdog.ExcusedWithin is new: *excuse
-      coordination/recovery.Config.Failed is new: *excuse
     output: &noGuards
       "no longer true: kesita adopt: .guarded[] is a string": &empty The list is still there. It is empty, because an adopted database's tables need no guard.
       "no longer true: kesita adopt: .left_out[] is a string": *empty
