@@ -31,20 +31,28 @@ func unnamed[R any](result R, options ...dbos.StepOption) call {
 	return func(a *plainApp, ctx dbos.Context) error { return twoSteps(a, ctx, result, options...) }
 }
 
-// swapRecord makes the workers' record that of a build in which the two functions of twoSteps had each other's place. The
-// tests of package closures compare real builds.
+// swapRecord makes the workers' record that of a build in which the two functions of twoSteps had each other's place.
 func (d *deployment) swapRecord(t *testing.T) {
+	t.Helper()
+	d.editRecord(t, func(first, second []uint32) (_, _ []uint32) { return second, first })
+}
+
+// editRecord changes what the workers have recorded about the two functions of twoSteps. The tests of package closures and the
+// differential test compare real builds.
+func (d *deployment) editRecord(t *testing.T, edit func(first, second []uint32) (_, _ []uint32)) {
 	t.Helper()
 	var record closures.Record
 	require.NoError(t, json.Unmarshal([]byte(d.o.Text(t, `select convert_from(record, 'UTF8') from workflow_coordination.closures where record is not null`)), &record))
 	require.Contains(t, record, twoStepsName+".func2")
-	record[twoStepsName+".func1"], record[twoStepsName+".func2"] = record[twoStepsName+".func2"], record[twoStepsName+".func1"]
+	for _, key := range []string{twoStepsName, "=" + twoStepsName} {
+		record[key+".func1"], record[key+".func2"] = edit(record[key+".func1"], record[key+".func2"])
+	}
 	text, err := json.Marshal(record)
 	require.NoError(t, err)
 	d.o.Exec(t, `update workflow_coordination.closures set record = $1 where record is not null`, text)
 }
 
-func TestReplayCheck_DoubtsAnAnonymousStepOnlyIfItsNumberHasShifted(t *testing.T) {
+func TestReplayCheck_DoubtsAnAnonymousStepWhoseNumberHasShifted(t *testing.T) {
 	t.Parallel()
 	plain, own := calls(unnamed(1), recvGo), managedCalls[string](unnamed(1), receiveGo)
 	d, _ := deploy(t, []change{
@@ -63,9 +71,39 @@ func TestReplayCheck_DoubtsAnAnonymousStepOnlyIfItsNumberHasShifted(t *testing.T
 	d.o.Exec(t, `delete from workflow_coordination.closures`) // as after workers of an earlier release
 	same, other := d.replay(t, "v-1", after, checks), d.replay(t, "v-2", after, checks)
 	require.Zero(t, same.status, same.report)
-	require.Contains(t, same.report, "no worker has recorded their order")
+	require.Contains(t, same.report, "no worker has recorded the code")
 	require.Equal(t, "doubtful", other.word("plain"), other.report)
 	require.Equal(t, "fits", other.word("repaired"), other.report)
+}
+
+func TestReplayCheck_OnlyTheSameVersionVouchesForAnAnonymousStep(t *testing.T) {
+	t.Parallel()
+	for reason, edit := range map[string]func(first, second []uint32) (_, _ []uint32){
+		"edited or replaced":    func(_, second []uint32) (_, _ []uint32) { return []uint32{1}, second },
+		"the same machine code": func(first, _ []uint32) (_, _ []uint32) { return first, first },
+	} {
+		t.Run(reason, func(t *testing.T) {
+			t.Parallel()
+			plain, own := calls(unnamed(1), recvGo), managedCalls[string](unnamed(1), receiveGo)
+			d, old := deploy(t, []change{
+				{name: "plain", before: plain, after: plain, steps: 3},
+				{name: "own-steps", before: own, after: own, input: "", steps: 2},
+				{name: "repaired", before: plain, after: calls(unnamed(1, dbos.WithStepName(twoStepsName+".func1")), recvGo), steps: 3},
+			})
+			require.NoError(t, dbos.Shutdown(old.sdk, time.Minute))
+			d.editRecord(t, edit)
+			require.Contains(t, d.replay(t, "v-1", after, checks).report, ": fits 3\n")
+
+			moved := d.replay(t, "v-2", after, "KESITA_REPLAY=move")
+			for _, id := range []string{"plain", "own-steps"} {
+				_, line := moved.line(id)
+				require.Contains(t, line, reason)
+				require.Contains(t, line, `dbos.WithStepName("`+twoStepsName+`.func1")`)
+				require.Equal(t, "v-1", d.o.Text(t, versionOf, id))
+			}
+			require.Equal(t, "v-2", d.o.Text(t, versionOf, "repaired"))
+		})
+	}
 }
 
 func TestReplayCheck_ComparesAStepWithTheBuildThatRecordedIt(t *testing.T) {

@@ -3,9 +3,8 @@
 // The SDK names a step after its function, and the compiler numbers the anonymous functions of each function in the order of the
 // source: order.func1, order.func2. After an insertion, a removal or a swap, a recorded name can belong to another step.
 //
-// A Record describes each anonymous function by hashes of its features: its machine code without addresses, the functions that it
-// calls, and the constants that it uses. None of them depends on line numbers. An edit changes only some of them, so an edited
-// function still resembles its earlier self more than its siblings do.
+// Two functions are the same if they have the same machine code, apart from addresses, and refer to the same functions, types and
+// constants. The package knows only that equality. It cannot tell an edited function from a replaced one.
 package closures
 
 import (
@@ -16,11 +15,27 @@ import (
 	"strings"
 )
 
-// Record has the sorted features of anonymous functions, by name.
+// Record is what a worker stores about the anonymous functions of its build. Under each name it has code.parts, and under
+// digestKey and the name it has code.digest.
+//
+// Workers before schema version 11 read and write only the parts. Theirs include checksums of unrelated bytes.
 type Record map[string][]uint32
+
+const digestKey = "="
+
+// has reports whether the function of this name had this code.
+func (r Record) has(name string, c code) bool {
+	if digest, stored := r[digestKey+name]; stored {
+		return slices.Equal(digest, c.digest)
+	}
+	return len(c.parts) > 0 && !slices.ContainsFunc(c.parts, func(part uint32) bool { return !slices.Contains(r[name], part) })
+}
 
 // Inside an anonymous function the number has no prefix, and may follow the names of inlined functions: order.func1.helper.2.
 var anonymous = regexp.MustCompile(`\.func\d+((\..+)?\.\d+)?$`)
+
+// numbered also matches the wrappers that the compiler puts inside an anonymous function, such as order.func1.deferwrap1.
+var numbered = regexp.MustCompile(`\.func\d`)
 
 // IsName reports whether the compiler could have given this name to an anonymous function.
 func IsName(name string) bool { return anonymous.MatchString(name) }
@@ -28,7 +43,8 @@ func IsName(name string) bool { return anonymous.MatchString(name) }
 // enclosing returns the beginning that a function's name shares with those of its siblings.
 func enclosing(name string) string { return name[:strings.LastIndex(name, ".")+1] }
 
-// OfApplication describes the anonymous functions of the main module, and of the packages of the named functions.
+// OfApplication describes the anonymous functions of the main module, of the packages of the named functions, and of
+// the packages that run steps.
 func OfApplication(functions []string) Record {
 	const library = "github.com/kesita/platform/coordination"
 	prefixes := map[string]bool{"main.": true}
@@ -40,74 +56,78 @@ func OfApplication(functions []string) Record {
 			}
 		}
 	}
-	for _, name := range functions {
+	for _, name := range slices.Concat(functions, running().stepCallers()) {
 		name, _, _ = strings.Cut(name, "[")
 		if last := strings.LastIndex(name, "/") + 1; strings.Contains(name[last:], ".") {
 			prefixes[name[:last+strings.Index(name[last:], ".")+1]] = true
 		}
 	}
 	wanted := slices.Collect(maps.Keys(prefixes))
-	return describe(func(name string) bool {
+	codes := describe(func(name string) bool {
 		return !strings.HasPrefix(name, library+".") && !strings.HasPrefix(name, library+"/") &&
 			slices.ContainsFunc(wanted, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 	})
-}
-
-// Around describes the anonymous function of this name and its siblings, as far as this binary has them.
-func Around(name string) Record {
-	return describe(func(other string) bool { return strings.HasPrefix(other, enclosing(name)) }).around(name)
-}
-
-func (r Record) around(name string) Record {
-	siblings := Record{}
-	for other, features := range r {
-		if enclosing(other) == enclosing(name) {
-			siblings[other] = features
-		}
-	}
-	return siblings
-}
-
-// describe returns the Record of the chosen functions. The features of a function include those of the functions inside it, and
-// those of all its instantiations.
-func describe(chosen func(name string) bool) Record {
 	record := Record{}
-	for _, f := range running().closures {
-		if !chosen(f.name) {
-			continue
-		}
-		for name := f.name; strings.Contains(name, ".func"); name = strings.TrimSuffix(enclosing(name), ".") {
-			if IsName(name) {
-				record[name] = append(record[name], f.features()...)
-			}
-		}
-	}
-	for name, features := range record {
-		slices.Sort(features)
-		record[name] = slices.Compact(features)
+	for name, c := range codes {
+		record[name], record[digestKey+name] = c.parts, c.digest
 	}
 	return record
 }
 
-// Shifted reports whether name may stand for another function in now than it did in then. That is so if a sibling is a better match,
-// or an equally good one while the number of siblings has changed.
-func Shifted(name string, then, now Record) bool {
-	then, now = then.around(name), now.around(name)
-	for _, sibling := range slices.AppendSeq(slices.Collect(maps.Keys(then)), maps.Keys(now)) {
-		stayed := max(shared(then[name], now[name]), shared(then[sibling], now[sibling]))
-		crossed := max(shared(then[name], now[sibling]), shared(then[sibling], now[name]))
-		if sibling != name && (crossed > stayed || crossed == stayed && len(then) != len(now)) {
-			return true
+// describe returns the code of the chosen functions. That of a generic function combines all its instantiations.
+func describe(chosen func(name string) bool) map[string]code {
+	codes := map[string]code{}
+	for _, f := range running().closures {
+		if !chosen(f.name) || !IsName(f.name) {
+			continue
+		}
+		if own, all := f.code(), codes[f.name]; own.digest != nil {
+			codes[f.name] = code{union(all.digest, own.digest), union(all.parts, own.parts)}
 		}
 	}
-	return false
+	return codes
 }
 
-func shared(a, b []uint32) (count int) {
-	for _, feature := range a {
-		if _, found := slices.BinarySearch(b, feature); found {
-			count++
+func union(a, b []uint32) []uint32 {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}
+
+// Change is what has become of a recorded function in this binary.
+type Change int
+
+// The changes, from the least to the most alarming.
+const (
+	// Unknown means that the record lacks the function.
+	Unknown Change = iota
+	// Unchanged means that it has the same code, which no sibling has or had.
+	Unchanged
+	// Ambiguous means that it has the same code, but so has or had a sibling. They may differ in their variables.
+	Ambiguous
+	// Edited means that the name has other code, and that the recorded code has not appeared elsewhere.
+	Edited
+	// Renumbered means that the name has other code, and that the recorded code now has another name.
+	Renumbered
+)
+
+// Compare returns what has become of a recorded function. name must satisfy IsName.
+func (r Record) Compare(name string) Change {
+	if r[name] == nil {
+		return Unknown
+	}
+	outermost := name[:numbered.FindStringIndex(name)[0]+1]
+	now := describe(func(other string) bool { return strings.HasPrefix(other, outermost) })
+	if !r.has(name, now[name]) {
+		for other, c := range now {
+			if r.has(name, c) && !r.has(other, c) {
+				return Renumbered
+			}
+		}
+		return Edited
+	}
+	for _, other := range slices.AppendSeq(slices.Collect(maps.Keys(r)), maps.Keys(now)) {
+		if other != name && enclosing(other) == enclosing(name) && (r.has(other, now[name]) || r.has(name, now[other])) {
+			return Ambiguous
 		}
 	}
-	return count
+	return Unchanged
 }

@@ -1,6 +1,7 @@
 package closures_test
 
 import (
+	"bytes"
 	"encoding/json"
 	"os"
 	"os/exec"
@@ -17,8 +18,8 @@ import (
 	"github.com/kesita/platform/coordination/internal/closures"
 )
 
-// recordOf builds and runs the test's program, after replacing each match of a pattern in its source.
-func recordOf(t *testing.T, pattern, replacement string, flags ...string) (record closures.Record) {
+// run builds and runs the test's program, after replacing each match of a pattern in its source.
+func run[R any](t *testing.T, records []closures.Record, pattern, replacement string, flags ...string) (result R) {
 	t.Helper()
 	original, err := filepath.Abs("testdata/program/main.go")
 	require.NoError(t, err)
@@ -30,43 +31,62 @@ func recordOf(t *testing.T, pattern, replacement string, flags ...string) (recor
 	replacements, err := json.Marshal(map[string]any{"Replace": map[string]string{original: edited}})
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(overlay, replacements, 0o600))
-	out, err := exec.CommandContext(t.Context(), "go", append(append([]string{"run", "-overlay", overlay}, flags...), "./testdata/program")...).CombinedOutput()
+	input, err := json.Marshal(records)
+	require.NoError(t, err)
+	command := exec.CommandContext(t.Context(), "go", append(append([]string{"run", "-overlay", overlay}, flags...), "./testdata/program")...)
+	command.Stdin = bytes.NewReader(input)
+	out, err := command.CombinedOutput()
 	require.NoError(t, err, string(out))
-	require.NoError(t, json.Unmarshal(out, &record))
-	return record
+	require.NoError(t, json.Unmarshal(out, &result))
+	return result
 }
 
-func TestShifted_TellsMovedFunctionsFromHarmlessEdits(t *testing.T) {
+// withoutDigests returns a record as workers before schema version 11 stored it.
+func withoutDigests(record closures.Record) closures.Record {
+	const unrelated = 7
+	earlier := closures.Record{}
+	for name, parts := range record {
+		if !strings.HasPrefix(name, "=") {
+			earlier[name] = append([]uint32{unrelated}, parts...)
+		}
+	}
+	return earlier
+}
+
+func TestCompare_KnowsOnlyWhetherTheCodeIsTheSame(t *testing.T) {
 	t.Parallel()
 	const (
 		first, second = `(.*// first\n)`, `(.*// second\n)`
 		another       = "\tstep(func() (any, error) { return os.Getwd() })\n"
+		// The linker sorts strings by their length, so these become the neighbours of the program's own.
+		neighbours = "\tstep(func() (any, error) { return fmt.Println(`b`, `usd`, `mine`, `screen`, `one more text`, 3000, 1.3) })\n"
 	)
-	then := recordOf(t, first, "$1")
+	then := run[closures.Record](t, nil, first, "$1")
 	for _, c := range []struct {
 		name, pattern, replacement string
 		flags                      []string
-		shifted                    bool
+		want                       closures.Change
 	}{
-		{"stripped", first, "$1", []string{"-ldflags=-s -w"}, false},
-		{"lines and comments added", first, "// a comment\n\nfmt.Fprint(os.Stderr, \"a line\", total)\n$1\n\n", nil, false},
-		{"inlined function changed", `strings.ToUpper\(text\)`, `strings.Repeat(text, 3)`, nil, false},
-		{"body changed", `\{ (.*// first)`, `{ _ = os.Setenv("a", "b"); $1`, nil, false},
-		{"appended", second, "$1" + another, nil, false},
-		{"inserted", first, another + "$1", nil, true},
-		{"copy inserted", first, "$1$1", nil, true},
-		{"removed", first, "", nil, true},
-		{"swapped", first + second, "$2$1", nil, true},
-		{"first removed and another appended", first + second, "$2" + another, nil, true},
+		{"stripped", first, "$1", []string{"-ldflags=-s -w"}, closures.Unchanged},
+		{"lines and comments added", first, "// a comment\n\nfmt.Fprint(os.Stderr, \"a line\", total)\n$1\n\n", nil, closures.Unchanged},
+		{"appended", second, "$1" + another, nil, closures.Unchanged},
+		{"sibling replaced", second, neighbours, nil, closures.Unchanged},
+		{"body changed", `func\(\) \(any, error\) \{ (.*// first)`, `func() (any, error) { _ = os.Setenv("a", "b"); $1`, nil, closures.Edited},
+		{"replaced by a similar one", first + second, "$2" + another, nil, closures.Edited},
+		{"inserted", first, another + "$1", nil, closures.Renumbered},
+		{"swapped", first + second, "$2$1", nil, closures.Renumbered},
+		{"copy inserted", first, "$1$1", nil, closures.Ambiguous},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			now := recordOf(t, c.pattern, c.replacement, c.flags...)
-			for _, function := range []string{"numbers", "calls", "texts", "arguments", "nested", "generic[...]"} {
-				name := "main." + function + ".func1"
-				require.Contains(t, then, name)
-				assert.Equal(t, c.shifted, closures.Shifted(name, then, now), name)
+			changes := run[map[string][]closures.Change](t, []closures.Record{then, withoutDigests(then)}, c.pattern, c.replacement, c.flags...)
+			for _, function := range []string{"numbers", "calls", "texts", "arguments", "nested", "generic[...]", "fields"} {
+				assert.Equal(t, []closures.Change{c.want, c.want}, changes["main."+function+".func1"], function)
 			}
+			for _, function := range []string{"order", "fractions", "boxed", "structs", "clients"} { // only a digest tells these apart
+				assert.Equal(t, c.want, changes["main."+function+".func1"][0], function)
+			}
+			assert.NotContains(t, changes["main.twins.func1"], closures.Unchanged)
 		})
 	}
 }

@@ -1,9 +1,8 @@
 package closures
 
 import (
-	"encoding/binary"
-	"hash/crc32"
 	"reflect"
+	"regexp"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -21,12 +20,18 @@ type image struct {
 	start, codeEnd uintptr
 	// closures are the anonymous functions, and the wrappers that the compiler has put inside them.
 	closures []function
+	// stepRunners has the entries of the SDK's functions that name a step.
+	stepRunners []uintptr
 }
 
 type function struct {
-	name     string
-	features func() []uint32
+	name string
+	code func() code
 }
+
+const sdkPackage = "github.com/dbos-inc/dbos-transact-golang/dbos."
+
+var stepRunner = regexp.MustCompile(`^(RunAsStep|RunAsTransaction|Go)\[\.\.\.\]$`)
 
 // largest bounds the size of a binary.
 const largest = 1 << 28
@@ -36,9 +41,11 @@ var running = sync.OnceValue(func() *image { //nolint:gochecknoglobals // it fol
 	anchor := reflect.ValueOf(IsName).UnsafePointer()
 	im := &image{codeEnd: uintptr(anchor) + uintptr(sort.Search(largest, func(i int) bool { return runtime.FuncForPC(uintptr(anchor)+uintptr(i)) == nil }))}
 	for im.start = im.codeEnd; runtime.FuncForPC(im.start-1) != nil; {
-		entry, end := runtime.FuncForPC(im.start-1).Entry(), im.start
+		entry := runtime.FuncForPC(im.start - 1).Entry()
 		if name := runtime.FuncForPC(entry).Name(); strings.Contains(name, ".func") {
-			im.closures = append(im.closures, function{name, sync.OnceValue(func() []uint32 { return im.features(name, entry, end) })})
+			im.closures = append(im.closures, function{name, sync.OnceValue(func() code { return im.codeAt(entry) })})
+		} else if short, inSDK := strings.CutPrefix(name, sdkPackage); inSDK && stepRunner.MatchString(short) {
+			im.stepRunners = append(im.stepRunners, entry)
 		}
 		im.start = entry
 	}
@@ -51,7 +58,7 @@ var running = sync.OnceValue(func() *image { //nolint:gochecknoglobals // it fol
 			end = max(end, address)
 		}
 	}
-	im.bytes = unsafe.Slice((*byte)(unsafe.Add(anchor, int(im.start-uintptr(anchor)))), end-im.start) //nolint:gosec // see features
+	im.bytes = unsafe.Slice((*byte)(unsafe.Add(anchor, int(im.start-uintptr(anchor)))), end-im.start) //nolint:gosec // see codeAt
 	return im
 })
 
@@ -63,38 +70,36 @@ func (im *image) from(address uintptr) []byte {
 	return im.bytes[address-im.start:]
 }
 
-// features returns the features of one function. A misread instruction adds one that no other build has, which matches nothing.
-func (im *image) features(name string, entry, end uintptr) (features []uint32) {
+// body returns the machine code of the function that begins at entry.
+func (im *image) body(entry uintptr) []byte {
+	size := sort.Search(int(im.codeEnd-entry), func(i int) bool { return runtime.FuncForPC(entry+uintptr(i)).Entry() != entry })
+	return im.from(entry)[:size]
+}
+
+// word returns the word at an address of the binary, which may be that of a variable. It returns 0 if there is none.
+//
+//go:norace
+func (im *image) word(address uintptr) uintptr {
+	if address%wordSize != 0 || address-im.codeEnd >= largest {
+		return 0
+	}
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() { _ = recover() }() // a misread address may lie in a gap between two segments
-	add := func(feature []byte) { features = append(features, crc32.ChecksumIEEE(feature)) }
-	code := slices.Clone(im.from(entry)[:end-entry])
-	references := im.unlink(code, entry)
-	add(code)
-	for at, target := range references {
-		// A string's length is a constant near its address. The first 24 bytes of a type's descriptor identify that type.
-		const near, longest, descriptor = 20, 4096, 24
-		lengths := []uint64{descriptor}
-		for i := max(at-near, 0); i < at+near && i+4 <= len(code); i++ {
-			lengths = append(lengths, constantAt(code, i))
-		}
-		if data := im.from(target); target >= im.codeEnd && len(data) >= 16 && im.from(uintptr(binary.NativeEndian.Uint64(data))) != nil {
-			// It is a function value, or the header of a string.
-			target, lengths = uintptr(binary.NativeEndian.Uint64(data)), []uint64{binary.NativeEndian.Uint64(data[8:])}
-		}
-		if called := runtime.FuncForPC(target); called != nil {
-			if !strings.HasPrefix(called.Name(), name) { // the names of its own closures have its number
-				add([]byte(called.Name()))
-			}
-			continue
-		}
-		for _, length := range lengths {
-			if data := im.from(target); length > 0 && length <= min(longest, uint64(len(data))) {
-				add(data[:length])
-			}
+	defer func() { _ = recover() }()
+	return *(*uintptr)(unsafe.Add(unsafe.Pointer(&im.bytes[0]), address-im.start)) //nolint:gosec // a fault is recovered
+}
+
+// stepCallers returns the names of the functions outside the SDK that run steps.
+func (im *image) stepCallers() (names []string) {
+	if len(im.stepRunners) == 0 {
+		return nil
+	}
+	for at, target := range calls(im.bytes[:im.codeEnd-im.start], im.start) {
+		// The entries are in descending order.
+		if _, found := slices.BinarySearchFunc(im.stepRunners, target, func(a, b uintptr) int { return int(b - a) }); found {
+			names = append(names, runtime.FuncForPC(at).Name())
 		}
 	}
-	return features
+	return slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, sdkPackage) })
 }
 
 // IsGenerated reports whether a name came from runtime.FuncForPC, as opposed to a string of the program with the same text. It goes

@@ -2,13 +2,13 @@ package closures
 
 import (
 	"encoding/binary"
-	"math/bits"
+	"iter"
 	"runtime"
 	"strings"
 )
 
 // unlink erases the addresses in a function's code, because they differ between builds. It returns them by their offset in the code.
-// It knows amd64 and arm64. Elsewhere, no two builds share a feature, and only a changed number of siblings is noticed.
+// It knows amd64 and arm64. Elsewhere it returns nil.
 func (im *image) unlink(code []byte, entry uintptr) map[int]uintptr {
 	switch runtime.GOARCH {
 	case "amd64":
@@ -39,6 +39,9 @@ func (im *image) unlinkAMD64(code []byte, entry uintptr) map[int]uintptr {
 	return references
 }
 
+// addARM64 is the beginning of an ADD with a constant.
+const addARM64 = 0b1001000100
+
 func unlinkARM64(code []byte, entry uintptr) map[int]uintptr {
 	references, words := map[int]uintptr{}, binary.LittleEndian
 	for at := 0; at+8 <= len(code); at += 4 {
@@ -48,25 +51,27 @@ func unlinkARM64(code []byte, entry uintptr) map[int]uintptr {
 			references[at] = here + uintptr(int32(word<<6)>>4)
 			words.PutUint32(code[at:], 0)
 		case word&0x9f000000 == 0x90000000: // ADRP has the page, and the next instruction the offset
-			if next>>22 == 0b1001000100 { // ADD
-				pages := int32(word>>5<<13|word>>29&3<<11) >> 11
-				references[at] = here&^0xfff + uintptr(pages)<<12 + uintptr(next>>10&0xfff)
+			pages, offset := int32(word>>5<<13|word>>29&3<<11)>>11, next>>10&0xfff
+			if next>>22 != addARM64 { // a load or a store, whose offset counts its operands
+				offset <<= next >> 30
 			}
+			references[at] = here&^0xfff + uintptr(pages)<<12 + uintptr(offset)
 			words.PutUint64(code[at:], uint64(next&^(0xfff<<10)))
 		}
 	}
 	return references
 }
 
-// constantAt returns the number that may be an instruction's operand at this offset, or 0.
-func constantAt(code []byte, at int) uint64 {
-	switch word := binary.LittleEndian.Uint32(code[at:]); {
-	case runtime.GOARCH != "arm64":
-		return uint64(word)
-	case word>>21 == 0b11010010100: // MOVZ
-		return uint64(word >> 5 & 0xffff)
-	case word&0xffc003e0 == 0xb24003e0: // ORR of a rotated run of ones with zero
-		return bits.RotateLeft64(1<<(word>>10&63+1)-1, -int(word>>16&63))
+// calls yields the address and the target of everything in the code that looks like a call.
+func calls(code []byte, start uintptr) iter.Seq2[uintptr, uintptr] {
+	return func(yield func(at, target uintptr) bool) {
+		for at, more := 0, true; more && at+5 <= len(code); at++ {
+			switch here := start + uintptr(at); {
+			case runtime.GOARCH == "amd64" && code[at] == 0xe8:
+				more = yield(here, here+5+uintptr(int32(binary.LittleEndian.Uint32(code[at+1:]))))
+			case runtime.GOARCH == "arm64" && at%4 == 0 && code[at+3]>>2 == 0b100101:
+				more = yield(here, here+uintptr(int32(binary.LittleEndian.Uint32(code[at:])<<6)>>4))
+			}
+		}
 	}
-	return 0
 }

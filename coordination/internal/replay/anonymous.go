@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
 
@@ -16,41 +17,69 @@ import (
 
 // The questions about anonymous steps whose answers a Checker remembers.
 type (
-	workersOf  struct{ version string }
-	recordOf   struct{ digest string }
-	siblingsOf struct{ name string }
-	shiftOf    struct{ name, digest string }
-	namingOf   question
+	workersOf struct{ version string }
+	recordOf  struct{ digest string }
+	changeOf  struct{ name, digest string }
+	namingOf  question
 )
 
-// checkAnonymous returns a doubt for each step whose name is a number that another function may have taken.
-func (c *Checker) checkAnonymous(ctx context.Context, w *registered, run *Run) (result Result, err error) {
+// checkAnonymous doubts the steps whose names are numbers that other functions may have taken.
+//
+// By keeping the version, a team says that its edits are compatible, so only a function that has evidently been renumbered is
+// doubted. With another version nobody has said so, and a function must evidently be the same.
+func (c *Checker) checkAnonymous(ctx context.Context, w *registered, run *Run) (Result, error) {
+	// Work without a version goes to the current one.
+	sameVersion := run.snapshot.Version == "" || run.snapshot.Version == dbos.GetApplicationVersion(c.config.SDK)
+	var doubts []string
+	var result Result
 	reported := map[string]bool{}
 	for _, step := range slices.Sorted(maps.Keys(run.sites)) {
 		name := run.nameAt(step)
 		if !closures.IsName(name) || reported[name] {
 			continue
 		}
-		found, err := c.compareClosure(ctx, run, step)
+		change, err := c.compareClosure(ctx, run, step)
 		if err != nil {
 			return Result{}, err
 		}
-		if found.Reason != "" && c.isNumbered(ctx, w, run, step) {
-			result, reported[name] = result.and(found), true
+		trusted := sameVersion && (change == closures.Edited || change == closures.Ambiguous)
+		if change == closures.Unchanged || trusted || !c.isNumbered(ctx, w, run, step) {
+			continue
 		}
+		if sameVersion && change == closures.Unknown {
+			result = Result{Verdict: Fits, Reason: "no worker has recorded the code of its anonymous steps"}
+			continue
+		}
+		reported[name] = true
+		doubts = append(doubts, fmt.Sprintf("step %d is an anonymous function %s: if the step that ran is still there, give it dbos.WithStepName(%q)",
+			step, describeChange(change), name))
+	}
+	if len(doubts) > 0 {
+		result = doubt(variables.DoubtAnonymous, "%s", strings.Join(doubts, "; "))
 	}
 	return result, ctx.Err()
 }
 
-// compareClosure compares the function that has a step's name with that of the builds which may have recorded the step.
-func (c *Checker) compareClosure(ctx context.Context, run *Run, step int) (result Result, err error) {
+func describeChange(change closures.Change) string {
+	switch change {
+	case closures.Renumbered:
+		return "whose code now has another number"
+	case closures.Edited:
+		return "that was edited or replaced"
+	case closures.Ambiguous:
+		return "that has the same machine code as another one"
+	default:
+		return "whose code no worker has recorded"
+	}
+}
+
+// compareClosure compares the function that has a step's name with that of each build which may have recorded the step.
+func (c *Checker) compareClosure(ctx context.Context, run *Run, step int) (worst closures.Change, err error) {
 	s, name := run.snapshot, run.nameAt(step)
-	now := remember(c, siblingsOf{name}, func() (closures.Record, bool) { return closures.Around(name), true })
 	workers := remember(c, workersOf{s.Version}, func() (workers []journal.RecordedWorker, sure bool) {
 		workers, err = c.config.Journal.RecordedWorkers(ctx, s.Version)
 		return workers, err == nil
 	})
-	recorded := false
 	for _, digest := range buildsAt(workers, s.Steps[step].CompletedAt) {
 		then := remember(c, recordOf{digest}, func() (record closures.Record, sure bool) {
 			var text []byte
@@ -59,21 +88,12 @@ func (c *Checker) compareClosure(ctx context.Context, run *Run, step int) (resul
 			}
 			return record, err == nil
 		})
-		if err != nil || then[name] == nil {
-			continue
+		if err != nil {
+			return worst, err
 		}
-		if recorded = true; remember(c, shiftOf{name, digest}, func() (bool, bool) { return closures.Shifted(name, then, now), true }) {
-			return doubt(variables.DoubtAnonymous, "%s is an anonymous function, and another one seems to have taken its number", run.describe(step)), nil
-		}
+		worst = max(worst, remember(c, changeOf{name, digest}, func() (closures.Change, bool) { return then.Compare(name), true }))
 	}
-	if recorded || len(now) < 2 {
-		return Result{}, err
-	}
-	reason := fmt.Sprintf("%s is one of several anonymous functions, and no worker has recorded their order", run.describe(step))
-	if s.Version == dbos.GetApplicationVersion(c.config.SDK) { // which says that the code is compatible, or even the same
-		return Result{Verdict: Fits, Reason: reason}, err
-	}
-	return doubt(variables.DoubtAnonymous, "%s", reason), err
+	return worst, err
 }
 
 // buildsAt returns the builds that were running at a time. If there is none, the step came from an earlier release or from

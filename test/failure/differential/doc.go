@@ -48,6 +48,9 @@
 // twice: with the workers' binary, and with a rebuild that has another version, shifted lines and a further function. Any verdict but
 // "fits" fails the test.
 //
+// A further test stops a program in its first round, and tries to move its work to versions in which the anonymous steps are
+// replaced or swapped. It fails if a workflow moves that has recorded such a step, or if that workflow does not move to the rebuild.
+//
 // # Running it
 //
 // By default the test plays the seeds of CI. The variable SEEDS selects others, as in SEEDS=7 or SEEDS=1-40,99. A failure prints the

@@ -25,12 +25,22 @@ const interpreter = "github.com/kesita/platform/test/failure/differential/interp
 func rebuild(t *testing.T) string {
 	t.Helper()
 	const addition = "\nfunc init() { defer func() { _ = os.Getenv(\"A FURTHER STRING\") }() }\n\n"
-	original, err := filepath.Abs("interpreter/interpret.go")
+	return buildEdited(t, "interpret.go", func(source string) string {
+		edited := strings.Replace(strings.ReplaceAll(source, "{\n", "{\n// a comment\n"), "\n// forever ", addition+"// forever ", 1)
+		require.Contains(t, edited, addition)
+		return edited
+	})
+}
+
+// buildEdited returns the path of an interpreter in which one file is edited.
+func buildEdited(t *testing.T, file string, edit func(source string) string) string {
+	t.Helper()
+	original, err := filepath.Abs(filepath.Join("interpreter", file))
 	require.NoError(t, err)
 	source, err := os.ReadFile(original)
 	require.NoError(t, err)
-	edited := strings.Replace(strings.ReplaceAll(string(source), "{\n", "{\n// a comment\n"), "\n// forever ", addition+"// forever ", 1)
-	require.Contains(t, edited, addition)
+	edited := edit(string(source))
+	require.NotEqual(t, string(source), edited)
 	dir := t.TempDir()
 	overlay, err := json.Marshal(map[string]any{"Replace": map[string]string{original: filepath.Join(dir, "edited.go")}})
 	require.NoError(t, err)
@@ -44,6 +54,26 @@ func rebuild(t *testing.T) string {
 
 // checkReplays runs the replay check beside the processes, with their binary and with the rebuilt one.
 func (w *world) checkReplays() {
+	allFit := regexp.MustCompile(`(?m)^replay check with version \S+: fits \d+$`)
+	same := func(environ []string) *harness.Worker { return harness.StartProgram(w.t, interpreter, environ) }
+	for _, start := range []starter{same, w.starter(w.rebuilt, "rebuilt")} {
+		check := w.replay("check", start)
+		assert.Zero(w.t, check.ExitCode(w.t))
+		assert.Regexp(w.t, allFit, check.Logs())
+		assert.NotContains(w.t, check.Logs(), "no worker has recorded")
+	}
+}
+
+type starter func(environ []string) *harness.Worker
+
+func (w *world) starter(binary, version string) starter {
+	return func(environ []string) *harness.Worker {
+		return harness.StartBinary(w.t, binary, append(environ, "VERSION="+version))
+	}
+}
+
+// replay runs a process with this KESITA_REPLAY, and returns it when it has exited.
+func (w *world) replay(mode string, start starter) *harness.Worker {
 	server := httptest.NewServer(http.HandlerFunc(func(response http.ResponseWriter, request *http.Request) {
 		var note program.Note
 		if json.NewDecoder(request.Body).Decode(&note) == nil { // or the check has exited
@@ -53,21 +83,13 @@ func (w *world) checkReplays() {
 		}
 	}))
 	defer server.Close()
-	environ := []string{"DATABASE_URL=" + w.replicas[0].url, "TEST_URL=" + server.URL, "KESITA=1", "KESITA_REPLAY=check"}
-	allFit := regexp.MustCompile(`(?m)^replay check with version \S+: fits \d+$`)
-	for _, start := range []func() *harness.Worker{
-		func() *harness.Worker { return harness.StartProgram(w.t, interpreter, environ) },
-		func() *harness.Worker { return harness.StartBinary(w.t, w.rebuilt, append(environ, "VERSION=rebuilt")) },
-	} {
-		const tries = 3 // a busy machine can make a connection time out
-		check := start()
-		for try := 1; try < tries && check.ExitCode(w.t) != 0 && strings.Contains(check.Logs(), "failed to connect"); try++ {
-			check = start()
-		}
-		assert.Zero(w.t, check.ExitCode(w.t))
-		assert.Regexp(w.t, allFit, check.Logs())
-		assert.NotContains(w.t, check.Logs(), "no worker has recorded")
+	environ := []string{"DATABASE_URL=" + w.replicas[0].url, "TEST_URL=" + server.URL, "KESITA=1", "KESITA_REPLAY=" + mode}
+	const tries = 3 // a busy machine can make a connection time out
+	check := start(environ)
+	for try := 1; check.ExitCode(w.t) != 0 && try < tries && strings.Contains(check.Logs(), "failed to connect"); try++ {
+		check = start(environ)
 	}
+	return check
 }
 
 // pretends reports whether a deferred call has seen neither an error nor the output of the whole workflow.

@@ -102,7 +102,7 @@ func (r run) perform(ctx dbos.Context, op program.Op) (string, error) {
 	}
 	switch op.Kind {
 	case program.Step:
-		return dbos.RunAsStep(ctx, func(ctx context.Context) (string, error) { return r.step(op)(ctx) }, name...)
+		return dbos.RunAsStep(ctx, r.anonymousStep(op), name...)
 	case program.Transaction:
 		transaction := func(ctx context.Context, tx dbos.Tx) (string, error) { return r.transaction(op)(ctx, tx) }
 		return dbos.RunAsTransaction(ctx, r.databaseOf(op).source, transaction, name...)

@@ -1,4 +1,4 @@
-// Command program prints the Record of its anonymous functions. The tests edit its source.
+// Command program prints the Record of its anonymous functions or, given records, what has become of theirs. The tests edit its source.
 package main
 
 import (
@@ -57,10 +57,69 @@ func generic[T any](value T) {
 	step(func() (any, error) { return value, refund("") }) // second
 }
 
-var all = []any{numbers, calls, texts, arguments, nested, generic[int], generic[string]}
+type request struct{ account, currency, channel, kind string }
+
+//go:noinline
+func send(r request) error { return os.Remove(r.kind) }
+
+//go:noinline
+func transfer(from, to string, rate float64) error { return os.Rename(from, to+fmt.Sprint(rate)) }
+
+func order() {
+	step(func() (any, error) { return nil, transfer("ours", "your", 1.1) }) // first
+	step(func() (any, error) { return nil, transfer("your", "ours", 1.1) }) // second
+}
+
+func fractions(id string) {
+	step(func() (any, error) { return nil, transfer(id, id, 1.1) }) // first
+	step(func() (any, error) { return nil, transfer(id, id, 1.2) }) // second
+}
+
+func boxed() {
+	step(func() (any, error) { return fmt.Println(1000) }) // first
+	step(func() (any, error) { return fmt.Println(2000) }) // second
+}
+
+func structs() {
+	step(func() (any, error) { return nil, send(request{"a", "eur", "web", "charge"}) }) // first
+	step(func() (any, error) { return nil, send(request{"a", "eur", "web", "refund"}) }) // second
+}
+
+func fields(id string) {
+	step(func() (any, error) { return &request{id, "eur", "a longer text", "charge"}, nil }) // first
+	step(func() (any, error) { return &request{id, "eur", "a longer text", "refund"}, nil }) // second
+}
+
+var (
+	closer interface{ Close() error } = os.Stdin
+	syncer interface{ Sync() error }  = os.Stdin
+)
+
+func clients() {
+	step(func() (any, error) { return nil, closer.Close() }) // first
+	step(func() (any, error) { return nil, syncer.Sync() })  // second
+}
+
+func twins(a, b string) {
+	step(func() (any, error) { return nil, charge(a) }) // first
+	step(func() (any, error) { return nil, charge(b) }) // second
+}
+
+var all = []any{order, fractions, boxed, structs, fields, clients, twins, numbers, calls, texts, arguments, nested, generic[int], generic[string]}
 
 func main() {
-	if json.NewEncoder(os.Stdout).Encode(closures.OfApplication(nil)) != nil || len(all) == 0 || all[0] == nil {
+	var result any = closures.OfApplication(nil)
+	var records []closures.Record
+	if json.NewDecoder(os.Stdin).Decode(&records) == nil && records != nil {
+		changes := map[string][]closures.Change{}
+		for _, record := range records {
+			for name := range record {
+				changes[name] = append(changes[name], record.Compare(name))
+			}
+		}
+		result = changes
+	}
+	if json.NewEncoder(os.Stdout).Encode(result) != nil || len(all) == 0 || all[0] == nil {
 		os.Exit(1)
 	}
 }
