@@ -475,8 +475,8 @@ func (a *adoptedApp) stop() {
 	}()
 }
 
-// close runs at the end of dbos.Shutdown. Like Runtime.Shutdown, it releases the lease only if all
-// work has stopped.
+// close runs at the end of dbos.Shutdown. Like Runtime.Shutdown, it releases the lease only if no
+// step is running.
 func (a *adoptedApp) close() {
 	r := a.r
 	ctx, cancel := context.WithTimeout(context.Background(), r.config.Timing.Connect+r.config.Timing.LeaseCheck)
@@ -487,7 +487,7 @@ func (a *adoptedApp) close() {
 	case <-time.After(r.config.Timing.Connect):
 		err = errOverBudget
 	}
-	if a.leftBehind.Load() {
+	if err == nil && a.leftBehind.Load() && !r.endIdleRuns(ctx) {
 		err = errOverBudget
 	}
 	err = r.endLease(ctx, err)

@@ -37,7 +37,9 @@ type Config struct {
 	// migrated.
 	Application string
 	// Version says which builds can replay each other's workflows, for example "acme-shop-v1". It
-	// has the same syntax as Application. Work moves only between workers of the same version, so
+	// has the syntax of Application, but may be shorter.
+	//
+	// Work moves only between workers of the same version, so
 	// after changing it, move the unfinished workflows, or keep workers of the old version for them.
 	Version string
 	// BuildVersion and BuildRevision identify the binary. They are logged and stored with the lease
@@ -91,8 +93,8 @@ type Config struct {
 	ReplayReport io.Writer
 	// AcceptUnreviewedSDK lets the worker start with a release of DBOS Go that Kesita was not
 	// reviewed with, or with a replaced module. Kesita relies on behaviour that the SDK does not
-	// promise, so an outage may then fail workflows, or queues may stop. An unknown catalog is
-	// refused in any case. Default: such a build is refused with [ErrConfiguration].
+	// promise, so an outage may then fail workflows, or queues may stop. Such a build never
+	// starts on an unknown catalog. Default: it is refused with [ErrConfiguration].
 	AcceptUnreviewedSDK bool
 	// Retention is how long a finished workflow and its result are kept. Once a workflow has been
 	// deleted, submitting its ID runs it again. The minimum is Timing.RetentionEvery (1 min).
@@ -228,7 +230,10 @@ type settings struct {
 	drain, silence time.Duration
 }
 
-var applicationName = regexp.MustCompile(`^[a-z0-9_-]{3,256}$`)
+var (
+	applicationName = regexp.MustCompile(`^[a-z0-9_-]{3,256}$`)
+	versionName     = regexp.MustCompile(`^[a-z0-9_-]{1,256}$`)
+)
 
 // Validate checks the configuration as [Open] does, with the defaults applied, but without
 // connecting to the database. It returns all problems as one joined error. Each matches
@@ -244,8 +249,8 @@ func (c Config) validate() (settings, error) {
 	if !applicationName.MatchString(c.Application) {
 		faults = append(faults, fmt.Errorf("%w: application name %q must match %s", ErrConfiguration, c.Application, applicationName))
 	}
-	if !applicationName.MatchString(c.Version) {
-		faults = append(faults, fmt.Errorf("%w: compatibility version %q must match %s", ErrConfiguration, c.Version, applicationName))
+	if !versionName.MatchString(c.Version) {
+		faults = append(faults, fmt.Errorf("%w: compatibility version %q must match %s", ErrConfiguration, c.Version, versionName))
 	}
 	if connection, err := dburl.Parse(c.DatabaseURL); err == nil {
 		faults = append(faults, lease.CheckTransport(connection))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
 	"github.com/jackc/pgx/v5"
@@ -49,6 +50,8 @@ type ownWorker struct {
 	r *Runtime
 	// waits reports the SDK's own waits, which a workflow may call.
 	waits *plain.WaitTracer
+	// awaitsSDK is set while a shutdown waits for the SDK and its workflows.
+	awaitsSDK atomic.Bool
 }
 
 func newOwnWorker(r *Runtime) *ownWorker {
@@ -148,6 +151,9 @@ func (w *ownWorker) shutdown(ctx context.Context) error {
 	case <-ctx.Done():
 		err = fmt.Errorf("work did not stop: %w", context.Cause(ctx))
 	}
+	if err != nil && w.awaitsSDK.Load() && r.endIdleRuns(whole) {
+		err = nil
+	}
 	return r.endLease(whole, err)
 }
 
@@ -157,9 +163,11 @@ func (w *ownWorker) stopWork() error {
 	r := w.r
 	r.lease.Stop() // a shutdown that hangs must not keep the lease alive, and its budget is shorter than a lease
 	r.stopServices()
+	w.awaitsSDK.Store(true)
 	if err := dbos.Shutdown(r.sdk, r.config.Timing.Shutdown); err != nil {
 		return fmt.Errorf("stop sdk: %w", err)
 	}
+	w.awaitsSDK.Store(false)
 	r.sdkPool.Close()
 	for _, pool := range r.pools {
 		pool.Close()

@@ -72,6 +72,8 @@ type Runtime struct {
 	// patient is set under NewContext, where an outage does not end the process. mayRun is set when the launch begins.
 	patient bool
 	mayRun  atomic.Bool
+	// openCalls counts the calls to other systems that a peer could not safely repeat.
+	openCalls atomic.Int64
 	// fence ends single runs, and handovers is the loop that does so for peers.
 	fence     *runfence.Fence
 	handovers *loop.Loop
@@ -195,8 +197,9 @@ func (r *Runtime) checkRegistration() error {
 // default. It stops waiting for running work when ctx ends, and shortens the drain to meet a deadline
 // of ctx. Do not pass a context that a signal has already cancelled.
 //
-// The lease is released only if everything that writes has stopped and the watchdog has not
-// tripped. Otherwise, or if the release fails, the lease is left to expire and the error matches
+// The lease is released only if nothing is left but workflows that are outside any step, and the
+// watchdog has not tripped.
+// Otherwise, or if the release fails, the lease is left to expire and the error matches
 // [ErrNotClean]. A step may then still be running, so exit the process. Its workflow loses no attempt.
 //
 // For a Runtime from [NewContext], [Drain] followed by dbos.Shutdown does the same.

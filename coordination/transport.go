@@ -70,9 +70,10 @@ func (r *Runtime) Transport(next http.RoundTripper) http.RoundTripper {
 func (r *Runtime) ConfirmLease(ctx context.Context) error {
 	if r.Replaying() {
 		_ = r.runs.fenceOf(ctx) // tells a replay that its code has tried
+		runfence.NoteRefusal()
 		return ErrReplaying
 	}
-	check, end := r.lease.BeginCall()
+	check, end := r.beginCall()
 	context.AfterFunc(ctx, end)
 	return r.confirm(ctx, check)
 }
@@ -83,7 +84,7 @@ func (r *Runtime) confirmRequest(request *http.Request) (answered func(), err er
 	if request.Method == http.MethodGet || request.Method == http.MethodHead || request.Header.Get("Idempotency-Key") != "" {
 		return func() {}, r.confirm(request.Context(), r.lease.Check)
 	}
-	check, end := r.lease.BeginCall()
+	check, end := r.beginCall()
 	return end, r.confirm(request.Context(), check)
 }
 
@@ -99,6 +100,7 @@ func (r *Runtime) confirm(ctx context.Context, check func(context.Context) (time
 		switch {
 		case r.runs.fenceOf(ctx).Ended(), r.fence.Barred():
 			r.runs.noteRefusal(ctx)
+			runfence.NoteRefusal()
 			return runfence.ErrEnded
 		case err == nil && left >= r.config.Timing.OutboundMinimum():
 			return ctx.Err()

@@ -56,3 +56,12 @@ func TestNegativePartitionLimit_IsAWarning(t *testing.T) {
 	r := launch(t, c, single)
 	require.Equal(t, 1, r.log.count(event.Startup, event.VariableSuspect))
 }
+
+func TestValidate_AcceptsAShortVersion(t *testing.T) {
+	t.Parallel()
+	c := coordination.Config{Application: "shop", DatabaseURL: "postgres://localhost/shop"}
+	require.ErrorIs(t, c.Validate(), coordination.ErrConfiguration)
+	for _, c.Version = range []string{"v1", "2"} {
+		require.NoError(t, c.Validate())
+	}
+}

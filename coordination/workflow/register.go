@@ -142,6 +142,9 @@ func bodyOf[P, R any](fn func(Context, P) (R, error)) body {
 				defer r.checking.Bar()()
 			}
 			out, err := fn(r.sdk, in)
+			if r.checking != nil {
+				r.checking.NoteReturned(err)
+			}
 			r.checkEnd(err)
 			if err != nil {
 				return nil, withReplacement(bounded(err))

@@ -26,7 +26,9 @@ type Service struct {
 	// which then refuses workers with any other name.
 	Application string
 	// Version says which builds can replay each other's workflows, for example "acme-shop-v1". It
-	// has the same syntax as Application. Change it only when the new code cannot continue existing
+	// has the syntax of Application, but may be shorter.
+	//
+	// Change it only when the new code cannot continue existing
 	// workflows. Work moves only between workers of the same version, so keep workers of the old
 	// version running until its workflows have ended.
 	Version string

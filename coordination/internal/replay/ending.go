@@ -69,7 +69,7 @@ func (c *Checker) replay(ctx context.Context, w *registered, s *journal.Snapshot
 	sdk, release := dbos.WithCancel(sdk)
 	held, letFail := context.WithCancel(sdk)
 	r.released, r.unblock, r.suspend = held.Done(), c.ending.begin, func() { c.suspend(s.WorkflowID) }
-	r.Bar = func() func() { return c.config.Fence.Bar(r.released) }
+	r.Bar = func() func() { return r.bar(c.config.Fence) }
 	go func() {
 		defer close(r.returned)
 		if !w.managed { // package workflow runs the function on another goroutine

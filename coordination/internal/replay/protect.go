@@ -103,7 +103,8 @@ func explained(message []byte) []byte {
 	const readOnly = "25006"
 	var refusal pgproto3.ErrorResponse
 	if message[0] == 'E' && refusal.Decode(message[headerSize:]) == nil && refusal.Code == readOnly {
-		refusal.Message = "this process only runs the replay check (KESITA_REPLAY), so it writes nothing: " + refusal.Message
+		runfence.NoteRefusal()
+		refusal.Message = onlyChecks + " (KESITA_REPLAY), so it writes nothing: " + refusal.Message
 		message, _ = refusal.Encode(nil) // it is too short to fail
 	}
 	return message

@@ -25,6 +25,9 @@ const (
 	renamed = "\x00renamed"
 )
 
+// undecodable ends the reason of a misfit that concerns a type.
+const undecodable = "no longer decodes into the code's type"
+
 // Run is one replay of one workflow. Its methods may be called from any goroutine of the workflow.
 type Run struct {
 	// Bar is runfence.Fence.Bar, which is strict once the replay is released. The goroutine that runs the workflow's function must call it.
@@ -69,6 +72,8 @@ type Run struct {
 	// refused is set when a call of the code has failed only because this is a replay. What the code does
 	// afterwards says nothing.
 	refused bool
+	// refusedWrite is the position of the first such call that did not have the workflow's context; see outside.go.
+	refusedWrite string
 }
 
 func newRun(s *journal.Snapshot) *Run {
@@ -116,7 +121,7 @@ func (c runContext) Value(key any) any {
 	case undocumented.StartingParallel:
 		r.note(func() { r.parallel = true })
 	case undocumented.FailedDecoding:
-		r.note(func() { r.misfit("%s no longer decodes into the code's type", r.lastResult()) })
+		r.note(func() { r.misfit("%s "+undecodable, r.lastResult()) })
 		r.Stop()
 	case undocumented.OtherAsker:
 	}

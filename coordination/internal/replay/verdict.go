@@ -25,14 +25,15 @@ func (r *Run) call(function func() error) {
 		})
 	}()
 	err := function()
+	r.NoteReturned(err)
 	r.note(func() {
 		r.end = "ends"
 		switch {
 		case err == nil:
 		case r.last < 0 && undocumented.IsInputError(err):
-			r.misfit("the input no longer decodes into the code's type")
+			r.misfit("the input " + undecodable)
 		case undocumented.IsDecodingError(err) && isAwaited(r.nameAt(r.last)):
-			r.misfit("%s no longer decodes into the code's type", r.lastResult())
+			r.misfit("%s "+undecodable, r.lastResult())
 		case len(r.unread) == 0 && !r.anyFailed():
 			r.doubt(variables.DoubtError, "%s, the code ends with an error, although no step has failed", r.position())
 			fallthrough
@@ -100,9 +101,10 @@ func (r *Run) firstUnread() int {
 	return slices.Min(slices.Collect(maps.Keys(r.unread)))
 }
 
-// judge is Run.result, except that it lets a plain workflow end before its history does if a worker would.
+// judge is Run.result, except that it allows for a refused write, and lets a plain workflow end before its history does if a worker would.
 func (c *Checker) judge(ctx context.Context, w *registered, r *Run) (result Result, err error) {
-	if result = r.result(); w.managed || result.Verdict != Misfit || r.finding.Verdict == Misfit { // an early end is the only other misfit
+	result, explained := r.explainByRefusal(r.result())
+	if explained || w.managed || result.Verdict != Misfit || r.finding.Verdict == Misfit { // an early end is the only other misfit
 		return result, nil
 	}
 	may := c.config.Accepted.Has(variables.EarlyEnd)

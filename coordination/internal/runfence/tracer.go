@@ -108,6 +108,7 @@ func finish(ctx context.Context, conn *pgx.Conn) {
 
 // Refuse returns a context that has already ended, with the error ErrEnded.
 func Refuse(ctx context.Context) context.Context {
+	NoteRefusal()
 	ended, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	cancel(ErrEnded)
 	return refused{ended}
