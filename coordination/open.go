@@ -3,12 +3,14 @@ package coordination
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/multitracer"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/kesita/platform/coordination/event"
@@ -71,6 +73,7 @@ func (r *Runtime) openControl(ctx context.Context) error {
 	}
 	startup.Set(config.ConnConfig, "lock_timeout", fmt.Sprint(r.config.Timing.RowLock.Milliseconds()))
 	r.database = config.ConnConfig.Copy()
+	config.ConnConfig.Tracer = multitracer.New(undocumented.DriverTracer(config.ConnConfig.Tracer)) // as on the SDK's pool
 	if r.control, err = pgxpool.NewWithConfig(context.WithoutCancel(ctx), config); err != nil {
 		return fmt.Errorf("open control pool: %w", err)
 	}
@@ -113,7 +116,19 @@ func (r *Runtime) checkSchema(ctx context.Context) error {
 	if err := r.checkAdoption(ctx); err != nil {
 		return err
 	}
-	return journal.CheckCatalog(ctx, r.control)
+	if err := r.checkCatalog(ctx); err != nil {
+		return err
+	}
+	return r.checkDriver(ctx)
+}
+
+// checkDriver refuses a release of pgx with which Kesita could not stop a run.
+func (r *Runtime) checkDriver(ctx context.Context) error {
+	err := undocumented.CheckDriver(ctx, r.control)
+	if errors.Is(err, undocumented.ErrUnknownDriver) {
+		return fmt.Errorf("%w: %w", ErrConfiguration, err)
+	}
+	return err
 }
 
 // checkInstallation refuses the database of another installation. It only reads.

@@ -154,6 +154,8 @@ demos)
 newest)
 	export HARNESS_POSTGRES="${POSTGRES:-18}"
 	sh test/failure/upgrade/modfile.sh bin/newest
+	GOFLAGS=$(sh test/failure/upgrade/admit.sh bin/newest)
+	export GOFLAGS
 	# GOFLAGS passes the same module file to the tests that call go themselves.
 	newest="$(go env GOFLAGS) '-modfile=$(pwd -P)/bin/newest.mod'"
 	GOFLAGS=$newest "${runner[@]}" -modfile=bin/newest.mod -vet=off -p 2 -skip "$slow_tests" -timeout 20m ./coordination/...

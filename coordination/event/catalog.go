@@ -74,6 +74,7 @@ func startupLines() []Line {
 		{Startup, Started, slog.LevelInfo, "the worker serves its queues"},
 		{Startup, NotReady, slog.LevelInfo, "the process has begun to start"},
 		{Startup, VariableSuspect, slog.LevelWarn, "an environment variable or a setting in the code looks misspelled or wrong, but does not stop the worker"},
+		{Startup, CatalogUnreviewed, slog.LevelWarn, "a later release of DBOS has migrated the journal of an adopted application, which starts all the same"},
 		{Startup, TableUnguarded, slog.LevelWarn, "partitions or tables of an extension lack the guard; the worker starts, and its direct writes to them are not fenced"},
 		{Startup, CannotEndSessions, slog.LevelWarn, "nobody may end the sessions of one of the worker's logins, so its takeover could wait"},
 		{Startup, VersionUnset, slog.LevelWarn, "each build gets a new version, and nothing moves the work of the previous one"},

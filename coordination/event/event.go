@@ -86,6 +86,7 @@ const (
 	CannotEndSessions Reason = "cannot_end_sessions"
 	NeedsSignalRight  Reason = "needs_pg_signal_backend"
 	VariableSuspect   Reason = "variable_suspect"
+	CatalogUnreviewed Reason = "catalog_unreviewed"
 	ExportFailed      Reason = "export_failed"
 	StandingStill     Reason = "standing_still"
 	CodeChanged       Reason = "code_changed"

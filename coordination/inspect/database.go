@@ -15,6 +15,7 @@ import (
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/coordination/sqlfile"
 	"github.com/kesita/platform/coordination/timing"
+	"github.com/kesita/platform/internal/reviewed"
 )
 
 //go:embed queries.sql
@@ -195,15 +196,17 @@ func (e *examination) runReadOnlyChecks(ctx context.Context, tx pgx.Tx, stuck ti
 	if err := e.runCheck(ctx, tx, RetentionBehind, e.readDataSources); err != nil {
 		return err
 	}
-	catalog := journal.CheckCatalog(ctx, tx)
-	if catalog != nil {
-		e.add(Finding{Check: Catalog, Severity: Error, Object: journal.Schema, Detail: catalog.Error()})
+	warning, err := journal.CatalogWarning(ctx, tx)
+	if err != nil {
+		e.add(Finding{Check: Catalog, Severity: Error, Object: journal.Schema, Detail: err.Error()})
+	} else if warning != "" {
+		e.add(Finding{Check: Catalog, Severity: Warning, Object: journal.Schema, Detail: warning, Remedy: "upgrade Kesita to a release that knows this catalog"})
 	}
-	return e.runQueryChecks(ctx, tx, catalog == nil, stuck)
+	return e.runQueryChecks(ctx, tx, err == nil || journal.CheckCatalog(reviewed.ForReading(ctx), tx) == nil, stuck)
 }
 
 // runQueryChecks runs the checks that are queries over the journal.
-func (e *examination) runQueryChecks(ctx context.Context, tx pgx.Tx, catalog bool, stuck time.Duration) error {
+func (e *examination) runQueryChecks(ctx context.Context, tx pgx.Tx, hasJournal bool, stuck time.Duration) error {
 	t := e.timing
 	bounds := journal.Bounds{
 		Overdue: t.TakeoverOverdue(),
@@ -213,8 +216,8 @@ func (e *examination) runQueryChecks(ctx context.Context, tx pgx.Tx, catalog boo
 		if !c.query {
 			continue
 		}
-		if !catalog {
-			e.add(Finding{Check: c.id, Severity: Error, Object: journal.Schema, Detail: "not checked: the journal's catalog is not supported"})
+		if !hasJournal {
+			e.add(Finding{Check: c.id, Severity: Error, Object: journal.Schema, Detail: "not checked: the journal cannot be read"})
 			continue
 		}
 		err := e.runCheck(ctx, tx, c.id, func(ctx context.Context, tx pgx.Tx) error { return e.symptoms(ctx, tx, c, bounds) })

@@ -277,13 +277,12 @@ func TestEveryCauseIsNamedWithWhatWouldHelp(t *testing.T) {
 	require.Len(t, seen, len(inspect.Causes()), "a cause is not staged")
 }
 
-// At another catalog nothing is read, and so nothing is said.
-func TestAForeignCatalogIsNotExplained(t *testing.T) {
+func TestAForeignCatalogDoesNotStopAnExplanation(t *testing.T) {
 	t.Parallel()
 	s := newPlace(t, fixture.Copy(t)).scene("foreign")
 	s.exec(t, `update dbos.dbos_migrations set version = 114`)
 	_, err := inspect.Workflow(t.Context(), s.reader, s.id)
-	require.ErrorIs(t, err, journal.ErrCatalog)
+	require.NoError(t, err)
 }
 
 // An expired owner whose transaction is still open holds the takeover off.

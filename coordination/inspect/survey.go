@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/internal/reviewed"
 )
 
 // Survey is a snapshot of everything that a person on call needs to know about one database.
@@ -31,7 +32,7 @@ const surveyedWaiters = 20
 func TakeSurvey(ctx context.Context, db journal.Beginner) (Survey, error) {
 	var s Survey
 	err := journal.Look(ctx, db, func(tx pgx.Tx) (err error) {
-		if err := journal.CheckCatalog(ctx, tx); err != nil {
+		if err := journal.CheckCatalog(reviewed.ForReading(ctx), tx); err != nil {
 			return err
 		}
 		if s.Vitals, err = journal.ReadVitals(ctx, tx); err != nil {

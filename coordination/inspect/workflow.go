@@ -10,6 +10,7 @@ import (
 
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/workflow"
+	"github.com/kesita/platform/internal/reviewed"
 )
 
 // Explanation says why a workflow is in its current state, and what would make it continue.
@@ -77,12 +78,12 @@ const shownSteps = 5
 
 // Workflow explains why a workflow is not making progress, and what would make it continue. Any
 // login with read access can call it. If the workflow does not exist, the cause is CauseNotFound.
-// It returns journal.ErrCatalog if this release does not support the SDK's catalog.
+// It returns journal.ErrCatalog if the database has no journal.
 func Workflow(ctx context.Context, db journal.Beginner, workflowID string) (Explanation, error) {
 	var situation *journal.Situation
 	var errorText string
 	err := journal.Look(ctx, db, func(tx pgx.Tx) (err error) {
-		if err := journal.CheckCatalog(ctx, tx); err != nil {
+		if err := journal.CheckCatalog(reviewed.ForReading(ctx), tx); err != nil {
 			return err
 		}
 		if situation, err = journal.Explain(ctx, tx, workflowID); err != nil || situation == nil {
@@ -166,7 +167,7 @@ type Group struct {
 func Unfinished(ctx context.Context, db journal.Beginner, limit int) ([]Group, error) {
 	var list []Group
 	err := journal.Look(ctx, db, func(tx pgx.Tx) error {
-		if err := journal.CheckCatalog(ctx, tx); err != nil {
+		if err := journal.CheckCatalog(reviewed.ForReading(ctx), tx); err != nil {
 			return err
 		}
 		failures, err := journal.Failures(ctx, tx)

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/kesita/platform/coordination/sqlfile"
+	"github.com/kesita/platform/internal/reviewed"
 )
 
 //go:embed sql/inspect_version_queries.sql
@@ -41,7 +42,7 @@ type VersionUse struct {
 // work, newest first. The reader's login may call it.
 func VersionUses(ctx context.Context, db Beginner) (list []VersionUse, err error) {
 	err = Look(ctx, db, func(tx pgx.Tx) error {
-		if err := CheckCatalog(ctx, tx); err != nil {
+		if err := CheckCatalog(reviewed.ForReading(ctx), tx); err != nil {
 			return err
 		}
 		list, err = rows[VersionUse](ctx, tx, versionQueries.Get("versions"))

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/kesita/platform/coordination/sqlfile"
+	"github.com/kesita/platform/internal/reviewed"
 )
 
 //go:embed sql/install_adoption_queries.sql
@@ -49,8 +50,7 @@ type VersionWork struct {
 }
 
 // ReadExisting reads a journal that any release of the SDK created, and changes nothing. executors
-// are the IDs in the registry. It returns ErrCatalog if Create cannot upgrade the catalog to a
-// supported one.
+// are the IDs in the registry. It returns ErrCatalog if the catalog of the linked SDK was not reviewed.
 func ReadExisting(ctx context.Context, db Connection, application string, executors []string) (e Existing, err error) {
 	var hasWorkflows, hasVersions bool
 	if e.Catalog, err = installed(ctx, db); err == nil {
@@ -65,7 +65,10 @@ func ReadExisting(ctx context.Context, db Connection, application string, execut
 	if err != nil {
 		return Existing{}, fmt.Errorf("read the existing journal: %w", err)
 	}
-	return e, supported(max(e.Catalog, Catalog()))
+	if reviewed.OnlyReads(ctx) {
+		return e, nil
+	}
+	return e, supported(Catalog())
 }
 
 func (e *Existing) readWorkflows(ctx context.Context, db Connection, application string, executors []string) (err error) {

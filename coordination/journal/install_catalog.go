@@ -16,21 +16,17 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/internal/dburl"
+	"github.com/kesita/platform/internal/reviewed"
 	"github.com/kesita/platform/internal/startup"
 )
 
 // ErrCatalog means that this build does not support the journal's catalog, that is, the version of
 // the SDK's tables. Match it with errors.Is.
 var ErrCatalog = errors.New("journal catalog not supported")
-
-// reviewed returns the first release of the SDK that has this catalog, or "" if this package has
-// not been reviewed for the catalog. Keep the numbers in sync with install_journal_guards().
-func reviewed(catalog int) string {
-	return map[int]string{113: "1.4.0", 121: "1.5.0", 123: "1.6.0", 125: "1.8.0", 130: "1.9.0"}[catalog]
-}
 
 // Catalog returns the number of the catalog that the linked SDK creates, which is also the lowest
 // that the SDK works with.
@@ -54,7 +50,7 @@ func SDKVersion() string {
 			}
 		}
 	}
-	return cmp.Or(reviewed(Catalog()), "unknown") // test binaries list no modules
+	return cmp.Or(strings.TrimPrefix(reviewed.FirstWith(Catalog()), "v"), "unknown") // test binaries list no modules
 }
 
 // supported returns ErrCatalog unless this build works with the catalog found. It accepts a
@@ -62,9 +58,9 @@ func SDKVersion() string {
 // return after a rollback.
 func supported(found int) error {
 	switch needed := Catalog(); {
-	case reviewed(needed) == "":
+	case reviewed.FirstWith(needed) == "":
 		return fmt.Errorf("%w: DBOS Go %s has catalog %d, which was not reviewed", ErrCatalog, SDKVersion(), needed)
-	case found < needed || reviewed(found) == "":
+	case found < needed || reviewed.FirstWith(found) == "":
 		return fmt.Errorf("%w: found catalog %d, DBOS Go %s needs %d or a later one that was reviewed", ErrCatalog, found, SDKVersion(), needed)
 	}
 	return nil
@@ -72,20 +68,44 @@ func supported(found int) error {
 
 // CheckCatalog returns ErrCatalog if the journal is missing, is older than the linked SDK needs, or
 // has an unknown catalog. The error names the catalog found and the one needed.
+//
+// An adopted database may have any later catalog. Other programs may migrate its journal, and its
+// fence covers new tables, because it refuses sessions.
 func CheckCatalog(ctx context.Context, db Connection) error {
+	_, err := CatalogWarning(ctx, db)
+	return err
+}
+
+// CatalogWarning is CheckCatalog. It also returns a warning if it accepts a catalog that was not reviewed.
+func CatalogWarning(ctx context.Context, db Connection) (warning string, err error) {
 	var number *int
 	if err := db.QueryRow(ctx, installQueries.Get("catalog")).Scan(&number); err != nil {
-		return fmt.Errorf("read journal catalog: %w", err)
+		return "", fmt.Errorf("read journal catalog: %w", err)
 	}
 	if number == nil {
-		return fmt.Errorf("%w: the journal is missing, DBOS Go %s needs catalog %d: run the migration", ErrCatalog, SDKVersion(), Catalog())
+		return "", fmt.Errorf("%w: the journal is missing, DBOS Go %s needs catalog %d: run the migration", ErrCatalog, SDKVersion(), Catalog())
 	}
-	return supported(*number)
+	refusal := supported(*number)
+	switch {
+	case refusal == nil, reviewed.OnlyReads(ctx):
+		return "", nil
+	case *number < Catalog(), supported(Catalog()) != nil:
+		return "", refusal
+	}
+	if adoption, err := lease.ReadAdoption(ctx, db); adoption == nil {
+		return "", cmp.Or(err, refusal)
+	}
+	return fmt.Sprintf("the journal has catalog %d, which was not reviewed; DBOS Go %s has catalog %d", *number, SDKVersion(), Catalog()), nil
 }
 
 // InstallGuards puts the write guard on every journal table that lacks it and returns how many it
-// added.
+// added. It changes nothing if CheckCatalog fails.
 func InstallGuards(ctx context.Context, db Connection) (added int, err error) {
+	if err := CheckCatalog(ctx, db); errors.Is(err, ErrCatalog) { // callers classify this by its SQLSTATE
+		return 0, fmt.Errorf("install journal guards: %w", &pgconn.PgError{Severity: "ERROR", Code: "KF008", Message: err.Error()})
+	} else if err != nil {
+		return 0, err
+	}
 	if err := db.QueryRow(ctx, installQueries.Get("install_guards")).Scan(&added); err != nil {
 		return 0, fmt.Errorf("install journal guards: %w", err)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/pgerr"
+	"github.com/kesita/platform/internal/reviewed"
 	"github.com/kesita/platform/test/harness/fixture"
 )
 
@@ -48,14 +49,15 @@ func TestAReviewedCatalogServesItsOwnSDKAndEveryEarlierOne(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	worker := d.As(t, d.Executor(t, time.Hour.Milliseconds()))
-	for number := range reviewedCatalogs {
+	for _, release := range reviewed.Releases() {
+		number := release.Catalog
 		d.Exec(t, d.OwnerURL, `update dbos.dbos_migrations set version = $1`, number)
-		_, err := journal.InstallGuards(t.Context(), worker)
-		require.NoError(t, err)
 		if number < journal.Catalog() {
 			require.ErrorIs(t, journal.CheckCatalog(t.Context(), worker), journal.ErrCatalog)
 			continue
 		}
+		_, err := journal.InstallGuards(t.Context(), worker)
+		require.NoError(t, err)
 		require.NoError(t, journal.CheckCatalog(t.Context(), worker))
 		require.NoError(t, journal.Create(t.Context(), d.OwnerURL, fixture.Application))
 		require.Equal(t, number, one[int](t, worker, `select workflow_coordination.journal_catalog()`))

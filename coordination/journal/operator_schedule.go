@@ -17,6 +17,7 @@ import (
 
 	"github.com/kesita/platform/coordination/sqlfile"
 	"github.com/kesita/platform/coordination/timing"
+	"github.com/kesita/platform/internal/reviewed"
 )
 
 //go:embed sql/operator_schedule_queries.sql
@@ -52,7 +53,7 @@ type ScheduledRun struct {
 // reader's login may call it.
 func Schedules(ctx context.Context, db Beginner) (list []Schedule, now time.Time, err error) {
 	err = Look(ctx, db, func(tx pgx.Tx) error {
-		if err := CheckCatalog(ctx, tx); err != nil {
+		if err := CheckCatalog(reviewed.ForReading(ctx), tx); err != nil {
 			return err
 		}
 		var application, current string

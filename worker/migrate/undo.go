@@ -10,6 +10,7 @@ import (
 
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/timing"
+	"github.com/kesita/platform/internal/reviewed"
 )
 
 // UndoReport is what Undo did, or would do.
@@ -155,7 +156,7 @@ func (a *adopter) planUndo(ctx context.Context, tx pgx.Tx, report *UndoReport) e
 	if len(dependents) > 0 {
 		return refuse("other objects depend on the schema workflow_coordination: "+strings.Join(dependents, ", "), "drop or change them first")
 	}
-	found, err := journal.ReadExisting(ctx, tx, a.Application, nil)
+	found, err := journal.ReadExisting(reviewed.ForReading(ctx), tx, a.Application, nil) // no catalog prevents the undo
 	if !a.KeepVersion && journal.IsBuildHash(found.Latest) {
 		report.ClearedVersion = found.Latest
 	}

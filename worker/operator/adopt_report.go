@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/internal/reviewed"
 	"github.com/kesita/platform/worker/migrate"
 )
 
@@ -58,6 +59,7 @@ func (a adopted) WriteText(out io.Writer) {
 	}
 	o.item(a.CatalogBefore == 0, "create the journal of DBOS (catalog %d)", a.CatalogAfter)
 	o.item(a.CatalogBefore > 0 && a.CatalogBefore < a.CatalogAfter, "upgrade the journal from catalog %d to %d, with the SDK's own migrations", a.CatalogBefore, a.CatalogAfter)
+	o.item(reviewed.FirstWith(a.CatalogAfter) == "", "keep the journal at catalog %d, which was not reviewed; each start will warn of it", a.CatalogAfter)
 	o.item(!a.Repeated, "create the schema workflow_coordination, and put its triggers on the journal")
 	o.item(a.Repeated, "bring the schema workflow_coordination up to date; the database was adopted before")
 	o.item(a.GuardedBefore > len(a.StillGuarded), "remove the triggers that only earlier releases need, from %d tables", a.GuardedBefore-len(a.StillGuarded))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/timing"
+	"github.com/kesita/platform/internal/reviewed"
 )
 
 type workflowsFailuresCommand struct {
@@ -67,7 +68,7 @@ func (c workflowsFailuresCommand) Run(ctx context.Context, s *Session) error {
 
 func (c workflowsFailuresCommand) read(ctx context.Context, pool *pgxpool.Pool) (reasons []journal.Reason, partial bool, err error) {
 	err = journal.Look(ctx, pool, func(tx pgx.Tx) error {
-		if err := journal.CheckCatalog(ctx, tx); err != nil {
+		if err := journal.CheckCatalog(reviewed.ForReading(ctx), tx); err != nil {
 			return err
 		}
 		if partial, err = journal.HasUnexaminedFailures(ctx, tx); err != nil {

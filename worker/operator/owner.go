@@ -36,7 +36,7 @@ func ConnectOwner(ctx context.Context, url string) (*pgxpool.Pool, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err = journal.CheckCatalog(ctx, pool); err == nil { // at another one nothing is touched
+	if err = journal.CheckCatalog(ctx, pool); err == nil { // at an unsupported one nothing is touched
 		err = journal.CheckOwner(ctx, pool)
 	}
 	if errors.Is(err, journal.ErrNotOwner) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kesita/platform/coordination/inspect"
 	"github.com/kesita/platform/coordination/workflow"
+	"github.com/kesita/platform/internal/reviewed"
 )
 
 type workflowsResultCommand struct {
@@ -37,7 +38,7 @@ func (c workflowsResultCommand) Run(ctx context.Context, s *Session) error {
 		return err
 	}
 	defer databases.close()
-	home, client, err := databases.having(ctx, string(c.ID))
+	home, client, err := databases.having(reviewed.ForReading(ctx), string(c.ID))
 	if err != nil {
 		return err
 	}

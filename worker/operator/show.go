@@ -14,6 +14,7 @@ import (
 	"github.com/kesita/platform/coordination"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/workflow"
+	"github.com/kesita/platform/internal/reviewed"
 )
 
 type workflowsShowCommand struct {
@@ -87,7 +88,7 @@ func (c workflowsShowCommand) Run(ctx context.Context, s *Session) error {
 
 func (c workflowsShowCommand) read(ctx context.Context, pool *pgxpool.Pool) (w shown, err error) {
 	err = journal.Look(ctx, pool, func(tx pgx.Tx) error {
-		if err := journal.CheckCatalog(ctx, tx); err != nil {
+		if err := journal.CheckCatalog(reviewed.ForReading(ctx), tx); err != nil {
 			return err
 		}
 		values, err := journal.ReadValues(ctx, tx, string(c.ID), c.From, int(c.Limit))

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/internal/reviewed"
 )
 
 type workflowsCommands struct {
@@ -94,7 +95,7 @@ func (c workflowsListCommand) Run(ctx context.Context, s *Session) error {
 	}
 	list := &workflowList{journal.Page{Workflows: []journal.Entry{}}, c.IDs}
 	err = s.Collect(ctx, places, list, func(_ Place, pool *pgxpool.Pool) error {
-		if err := journal.CheckCatalog(ctx, pool); err != nil {
+		if err := journal.CheckCatalog(reviewed.ForReading(ctx), pool); err != nil {
 			return err
 		}
 		found, err := findWorkflows(ctx, pool, c.filter(), c.After, int(c.Limit)+1)

@@ -385,10 +385,17 @@ func TestOnlyTheOwnersLoginOperates(t *testing.T) {
 		}
 	}
 	p.exec(t, `update dbos.dbos_migrations set version = 114`) // a newer SDK
-	for _, args := range [][]string{{"executors", "revoke", live.String(), "--force"}, {"quarantine", "grant", "x"}, {"explain", "x"}} {
+	for _, args := range [][]string{{"executors", "revoke", live.String(), "--force"}, {"quarantine", "grant", "x"}, {"workflows", "send", "x", "go", "1"}} {
 		a := call(t, p.operated(), "", args...)
 		require.Equal(t, coordination.ExitSchema, a.code)
 		require.Contains(t, a.stderr, "found catalog 114")
+	}
+	for _, args := range [][]string{{"workflows", "list"}, {"workflows", "failures"}, {"versions"}, {"schedules", "list"}} {
+		ok(t, p.operated(), "", args...)
+	}
+	for _, args := range [][]string{{"explain", "x"}, {"workflows", "show", "x"}, {"workflows", "result", "x"}} {
+		a := call(t, p.operated(), "", args...)
+		require.Equal(t, coordination.ExitRefused, a.code, "%v finds no such workflow: %s", args, a.stderr)
 	}
 	require.Equal(t, 1, p.count(t, `select count(*) from workflow_coordination.executor where state = 'active' and expires_at > now()`))
 

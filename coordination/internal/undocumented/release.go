@@ -10,14 +10,11 @@ import (
 	"strings"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
+
+	"github.com/kesita/platform/internal/reviewed"
 )
 
 const sdkModule = "github.com/dbos-inc/dbos-transact-golang"
-
-// reviewedReleases are the releases of the SDK with which the contract tests of this package pass.
-func reviewedReleases() []string {
-	return []string{"v1.4.0", "v1.5.0", "v1.6.0", "v1.7.0", "v1.8.0", "v1.9.0"}
-}
 
 var cachedRelease = regexp.MustCompile(regexp.QuoteMeta(sdkModule) + `@([^/]+)/`)
 
@@ -53,10 +50,10 @@ func CheckBuild(build *debug.BuildInfo, source string) error {
 		release = match[1]
 	}
 	switch {
-	case slices.Contains(reviewedReleases(), release), release == "" && strings.HasSuffix(build.Path, ".test"):
+	case slices.Contains(reviewed.Versions(), release), release == "" && strings.HasSuffix(build.Path, ".test"):
 		return nil
 	case release == "":
 		return fmt.Errorf("this binary does not say which release of %s it contains", sdkModule)
 	}
-	return fmt.Errorf("DBOS Go %s was not reviewed, only %s", release, strings.Join(reviewedReleases(), ", "))
+	return fmt.Errorf("DBOS Go %s was not reviewed, only %s", release, strings.Join(reviewed.Versions(), ", "))
 }

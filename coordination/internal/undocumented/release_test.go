@@ -29,11 +29,11 @@ func TestCheckBuild_AcceptsOnlyReviewedReleases(t *testing.T) {
 		"Workspace":                {with("(devel)", nil), "", "was not reviewed"},
 		"ReplacedByAFolder":        {with("v1.4.0", &debug.Module{Path: "../sdk", Version: "(devel)"}), "", "replaced by ../sdk"},
 		"ReplacedByAFork":          {with("v1.4.0", &debug.Module{Path: "example.com/sdk", Version: "v1.4.0"}), "", "replaced by example.com/sdk"},
-		"PinnedToAReviewedRelease": {with("v1.10.0", &debug.Module{Path: sdk, Version: "v1.9.0"}), "", ""},
+		"PinnedToAReviewedRelease": {with("v1.999.0", &debug.Module{Path: sdk, Version: "v1.9.0"}), "", ""},
 		"NoInformationButAPath":    {nil, sdk + "@v1.5.0/dbos/dbos.go", ""},
 		"NoInformation":            {nil, vendored, "does not say"},
 		"VendoredTest":             {test, vendored, ""},
-		"TestOfAnotherRelease":     {test, "/cache/" + sdk + "@v1.10.0/dbos/dbos.go", "v1.10.0 was not reviewed"},
+		"TestOfAnotherRelease":     {test, "/cache/" + sdk + "@v1.999.0/dbos/dbos.go", "v1.999.0 was not reviewed"},
 	} {
 		if err := undocumented.CheckBuild(c.build, c.source); c.refusal == "" {
 			require.NoError(t, err, name)

@@ -1,6 +1,6 @@
 -- The SDK's catalog, that is, its tables in the schema dbos, and the triggers that Kesita puts on
--- them. Only the SQL in this folder names those tables. If the catalog has not been reviewed,
--- install_journal_guards raises an error and changes nothing.
+-- them. Only the SQL in this folder names those tables. Whoever calls install_journal_guards must
+-- first check the catalog's number, so that admitting a release of the SDK changes no SQL.
 
 -- journal_catalog returns the catalog number that the SDK recorded, or null if there is no catalog.
 create or replace function workflow_coordination.journal_catalog() returns bigint
@@ -42,14 +42,12 @@ $$;
 create or replace function workflow_coordination.install_journal_guards() returns integer
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
-    number bigint;
     added integer := 0;
     name text;
 begin
     perform from workflow_coordination.worker_login order by login for no key update;
-    number := workflow_coordination.journal_catalog();
-    if coalesce(number, 0) not in (113, 121, 123, 125, 130) then
-        raise exception 'journal catalog is %, this platform needs 113, 121, 123, 125 or 130', coalesce(number::text, 'missing') using errcode = 'KF008';
+    if workflow_coordination.journal_catalog() is null then
+        raise exception 'journal catalog is missing' using errcode = 'KF008';
     end if;
     for name in select * from workflow_coordination.journal_tables() loop
         if workflow_coordination.guard_table(name::regclass) then
