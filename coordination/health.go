@@ -30,7 +30,7 @@ func (r *Runtime) Health() http.Handler { return r.health.Handler() }
 // service's checks. They require that:
 //
 //   - the watchdog has not tripped;
-//   - the database confirms the lease now, which costs one query;
+//   - the database confirms the lease now, which costs one query, and has not refused the worker's login;
 //   - the lease renewal, the recovery scan and the probe have each succeeded recently;
 //   - every pool from [Runtime.OpenPool] has a free connection.
 //
@@ -54,6 +54,9 @@ func (r *Runtime) Readiness() []monitor.Check {
 			return nil
 		}},
 		{Name: "lease", ReasonOf: leaseReason, Run: func(ctx context.Context) error {
+			if r.loginWatch.refused() {
+				return errLoginRefused
+			}
 			_, err := r.lease.Check(ctx)
 			return err
 		}},

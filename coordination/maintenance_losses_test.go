@@ -153,7 +153,7 @@ func TestFailOver_ARunDoesNotGoOnInTheHistoryThatContinueHadReplaced(t *testing.
 	b.gates.Delete("end")
 	b.submitOwn(t, "two")
 	awaitRuns(t, "at end", 3, a)
-	require.NoError(t, b.server.Restart(t.Context()))
+	b.restart(t, postgres.Immediate)
 	a.awaitCheck(t, 2)
 	close(b.gate("end"))
 	harness.Watch(t, b.d).AwaitStatus(t, "SUCCESS", "two")

@@ -265,15 +265,16 @@ func TestMaintenance_ARunContinuesOnlyIfTheServerHasWhatItReliesOn(t *testing.T)
 	inBothDatabases(t, func(t *testing.T, b *bank) {
 		debit, credit := execute(addOrder, "debit"), execute(addOrder, "credit")
 		b.scripts = map[string]transfer{
-			"untouched":  {debit, inTurn(b.await("begin"), execute(readOrders, ""), b.await("end"), credit)},
+			"untouched":  {debit, inTurn(b.await("begin"), b.await("end"), credit)},
 			"checkpoint": {inTurn(b.await("begin"), debit), inTurn(b.await("end"), credit)},
 			"write":      {inTurn(b.await("begin"), debit, b.await("end")), credit},
 			"function":   {inTurn(b.await("begin"), execute(`select shop.book($1)`, "debit"), b.await("end")), credit},
+			"csv":        {inTurn(b.await("begin"), copyInTransaction, b.await("end")), credit},
 			"claim":      {debit, inTurn(b.await("end"), credit)},
 		}
 		a := b.open(t, patient())
 		var ids []string
-		for _, script := range []string{"untouched", "checkpoint", "write", "function"} {
+		for _, script := range []string{"untouched", "checkpoint", "write", "function", "csv"} {
 			ids = append(ids, b.submit(t, a, script)...)
 		}
 		awaitRuns(t, "at begin", len(ids), a)
@@ -292,7 +293,7 @@ func TestMaintenance_ARunContinuesOnlyIfTheServerHasWhatItReliesOn(t *testing.T)
 			require.Equal(t, "1", o.Text(t, attemptsOf, id), id)
 		}
 		for _, api := range apis {
-			require.Equal(t, 1, a.runs(api+" untouched credit"), "a step that has only read is not repeated")
+			require.Equal(t, 1, a.runs(api+" untouched credit"), "a step that has not used the database is not repeated")
 		}
 		require.Equal(t, "0", o.Text(t, `select count(*) from shop.orders where id like '% claim %'`), "a workflow that the server never had leaves no credit")
 		require.Zero(t, a.exit.Load())
@@ -352,7 +353,7 @@ func TestMaintenance_AWriteWithoutTheStepsContextIsNotOverlooked(t *testing.T) {
 	}
 }
 
-func TestMaintenance_ARestartRepeatsNoStepWhoseWriteARenewalHasFollowed(t *testing.T) {
+func TestMaintenance_ACrashRepeatsNoStepWhoseWriteARenewalHasFollowed(t *testing.T) {
 	t.Parallel()
 	b, pace := newBank(t, true), timing.Production().Scale(0.25)
 	b.scripts = map[string]transfer{"early": {inTurn(execute(addOrder, "debit"), b.await("end")), execute(addOrder, "credit")}}
@@ -363,7 +364,7 @@ func TestMaintenance_ARestartRepeatsNoStepWhoseWriteARenewalHasFollowed(t *testi
 	harness.Await(t, "a renewal", func() bool { return a.Usage().LeaseLeft > pace.Lease-time.Since(written) })
 	require.NoError(t, execute(addOrder, "request")(t.Context(), a, "web"), "the web server's writes concern no run")
 
-	require.NoError(t, b.server.Restart(t.Context()))
+	b.restart(t, postgres.Immediate)
 	a.awaitCheck(t, 1)
 	close(b.gate("end"))
 

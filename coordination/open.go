@@ -43,6 +43,9 @@ func newRuntime(config Config, s settings) *Runtime {
 	r.Observe(config.Observer)
 	r.identity.Refused = r.refused
 	r.fence, r.handovers = runfence.New(r.terminate), r.newHandovers()
+	r.fence.Discarded = r.requeueDiscarded
+	r.loginWatch = newLoginWatch(r)
+	r.identity.LoginRefused = r.loginWatch.suspect
 	r.runs = managedRuns{r}
 	r.drain.claims, r.drain.empty = loop.New(loop.Every(timing.DrainPoll), r.returnClaims), make(chan struct{})
 	r.watchdog = monitor.NewWatchdog(config.Timing, r.log, func() { config.Exit(ExitRestart) })
@@ -69,6 +72,11 @@ func (r *Runtime) openControl(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	unfenced, err := r.identity.Unfenced(r.config.DatabaseURL)
+	if err != nil {
+		return err
+	}
+	r.loginWatch.own.Add(r.identity, unfenced)
 	startup.Set(config.ConnConfig, "lock_timeout", fmt.Sprint(r.config.Timing.RowLock.Milliseconds()))
 	r.database = config.ConnConfig.Copy()
 	if r.control, err = pgxpool.NewWithConfig(context.WithoutCancel(ctx), config); err != nil {
@@ -132,9 +140,8 @@ func (r *Runtime) checkAdoption(ctx context.Context) error {
 	r.config.Retention = cmp.Or(r.config.Retention, KeepForever)
 	if r.identity.Template != nil { // its user may change
 		r.addLogin(r.identity.Template)
-	} else {
-		r.checkLogin(r.database.User)
 	}
+	r.checkLogin("")
 	return nil
 }
 
@@ -170,7 +177,7 @@ func (r *Runtime) openJournal(ctx context.Context, trace func(*pgx.ConnConfig)) 
 	}
 	r.dispatch = dispatch.New(dispatch.Config{
 		Interval: r.config.Timing.QueuePoll, Exempt: []string{journal.InternalQueue, r.journal.ProbeQueue()}, Next: &r.polls,
-		Running: r.runs.Running, InRun: r.runs.inRun,
+		Running: r.runs.Running, InRun: r.runs.inRun, Paused: r.loginWatch.refused,
 	})
 	trace(config.ConnConfig)
 	if r.sdkPool, err = pgxpool.NewWithConfig(context.WithoutCancel(ctx), config); err != nil {

@@ -2,14 +2,12 @@ package coordination
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/lease"
@@ -17,10 +15,15 @@ import (
 	"github.com/kesita/platform/coordination/timing"
 )
 
-// checkRuns implements lease.Config.Check. It discards each run that may rely on a commit which the server has lost.
-// Its workflow then goes back into its queue at no cost, and continues from the journal.
+// checkRuns implements lease.Config.Check. Unless the server is known to have lost nothing, it discards each run whose
+// claim or checkpoints are gone, and has each step repeated whose writes may be. A discarded run's workflow goes back into
+// its queue at no cost, and continues from the journal.
 func (r *Runtime) checkRuns(ctx context.Context, tx pgx.Tx, change lease.Change) error {
 	if !r.mayRun.Load() {
+		return nil
+	}
+	if change.Intact {
+		r.logChange(ctx, change, 0, 0)
 		return nil
 	}
 	runs := r.fence.Account(slices.Concat(r.dispatch.Expected(), r.runs.Running()), change.Kept)
@@ -36,13 +39,24 @@ func (r *Runtime) checkRuns(ctx context.Context, tx pgx.Tx, change lease.Change)
 			go r.returnDropped(id)
 		}
 	}
-	r.log.Warn(ctx, event.Coordination, event.ServerChanged, slog.Int("runs_discarded", discarded))
+	r.logChange(ctx, change, discarded, runs.InDoubt)
 	return nil
+}
+
+func (r *Runtime) logChange(ctx context.Context, change lease.Change, discarded, inDoubt int) {
+	r.log.Warn(ctx, event.Coordination, event.ServerChanged,
+		slog.Bool("clean_restart", change.Intact), slog.Int("runs_discarded", discarded), slog.Int("steps_in_doubt", inDoubt))
+}
+
+// requeueDiscarded implements runfence.Fence.Discarded. Package plain requeues its own workflows.
+func (r *Runtime) requeueDiscarded(workflowID string) {
+	r.log.Warn(r.sdk, event.Workflow, event.Infrastructure, slog.String("workflow_id", workflowID))
+	go r.returnDropped(workflowID)
 }
 
 // excuseOutage tells the watchdog that the database could not serve this process, if that is what err says.
 func (r *Runtime) excuseOutage(err error) {
-	if _, connecting := errors.AsType[*pgconn.ConnectError](err); connecting || pgerr.Of(err) == pgerr.Outage {
+	if pgerr.Of(err) == pgerr.Outage {
 		r.watchdog.Excuse()
 	}
 }

@@ -164,11 +164,18 @@ func NewEarlyPoolWithConfig(ctx context.Context, config *pgxpool.Config) (*pgxpo
 	return early.Open(ctx, config)
 }
 
-// DriverName replaces "pgx" in sql.Open, and in GORM's postgres.Config. The database handle works at
+// DriverName replaces "pgx" in sql.Open, and in wrappers of a driver such as otelsql. The database handle works at
 // once, and is fenced as [NewEarlyPool] describes.
 const DriverName = "kesita"
 
-func init() { sql.Register(DriverName, early.Driver{}) } //nolint:gochecknoinits // database/sql finds drivers only by name
+// GORMDriverName is [DriverName] for GORM's postgres.Config. If the connection string has a TimeZone, it reads a
+// timestamp without a zone as a time in that zone. GORM's postgres.Open does so too, but not when it is given a driver.
+const GORMDriverName = "kesita-gorm"
+
+func init() { //nolint:gochecknoinits // database/sql finds drivers only by name
+	sql.Register(DriverName, &early.Driver{})
+	sql.Register(GORMDriverName, &early.Driver{LocalTimestamps: true})
+}
 
 // noteNoPool records that the worker has no fenced pool for the application's tables yet.
 func (r *Runtime) noteNoPool(ctx context.Context) error {
@@ -190,21 +197,25 @@ func (r *Runtime) noteFencedPool() {
 	}
 }
 
-// addLogin lets the worker end sessions with the rights of this pool's login.
+// addLogin lets the worker end sessions with the rights of this pool's login, and notice when it is refused.
 func (r *Runtime) addLogin(config *pgxpool.Config) {
+	r.loginWatch.pools.Add(r.identity, config)
 	if r.adoptedDatabase {
 		r.logins.Add(r.identity, config)
-		r.checkLogin(config.ConnConfig.User)
+		if login := config.ConnConfig.User; login != r.database.User {
+			r.checkLogin(login)
+		}
 	}
 }
 
-// checkLogin warns if a peer with this worker's logins could not end the sessions of one of them. The takeover of a
-// frozen worker would then wait. A failure of the check is ignored, because such a takeover raises an alert.
+// checkLogin warns if a peer with other logins could not end the sessions of a login, where "" is the control pool's. The
+// takeover of a frozen worker would then wait. A failure of the check is ignored, because such a takeover raises an alert.
 func (r *Runtime) checkLogin(login string) {
 	ctx, cancel := context.WithTimeout(context.Background(), r.config.Timing.Connect)
 	defer cancel()
-	if can, err := admission.CanBeEnded(ctx, r.control, login); err == nil && !can {
+	if login, can, err := admission.CanBeEnded(ctx, r.control, login); err == nil && !can {
 		r.log.Warn(ctx, event.Startup, event.CannotEndSessions, slog.String("login", login),
-			slog.String("advice", "grant this login the right to execute pg_terminate_backend"))
+			slog.String("advice", "unless all workers have this login, grant pg_signal_backend to the owner of workflow_coordination; "+
+				"whoever ends a session must also be allowed to execute pg_terminate_backend"))
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/kesita/platform/coordination/internal/early"
 	"github.com/kesita/platform/coordination/internal/plain"
 	"github.com/kesita/platform/coordination/internal/runfence"
+	"github.com/kesita/platform/coordination/internal/signin"
 	"github.com/kesita/platform/coordination/internal/timers"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
@@ -79,6 +80,8 @@ type Runtime struct {
 	// logins are those of the application's pools, and early is this lease as early pools see it.
 	logins lease.Logins
 	early  early.Lease
+	// loginWatch notices when those logins or Kesita's own are refused.
+	loginWatch *loginWatch
 	// sandbox is where replays run.
 	sandbox *undocumented.Sandbox
 
@@ -237,10 +240,18 @@ func (r *Runtime) isStopping() bool { return r.sdk != nil && r.sdk.Err() != nil 
 // checkLease, isOutage and blame read r.lease only when they are called, so they can be passed to
 // components that are created before the lease is acquired.
 func (r *Runtime) checkLease(ctx context.Context) (time.Duration, error) {
+	if r.loginWatch.refused() {
+		return 0, errLoginRefused
+	}
 	return r.lease.CheckShared(ctx)
 }
 
-func (r *Runtime) isOutage(ctx context.Context, err error) bool { return r.lease.IsOutage(ctx, err) }
+func (r *Runtime) isOutage(ctx context.Context, err error) bool {
+	if signin.Refused(err) { // the source of a password may have refused it, which no connection sees
+		r.loginWatch.suspect()
+	}
+	return r.lease.IsOutage(ctx, err)
+}
 
 func (r *Runtime) blame(workflowID string) { r.lease.Blame(workflowID) }
 

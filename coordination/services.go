@@ -171,6 +171,7 @@ func (r *Runtime) startServices(ctx context.Context, watch monitor.Config, more 
 			return r.dispatch.Listen(ctx, r.sdkPool)
 		})),
 		r.probe,
+		duringDrain{r.loginWatch},
 		loop.New(loop.Every(r.config.Timing.Scan), r.excuseLockWaits),
 		loop.New(loop.Spread(r.config.Timing.Scan), loop.Lasting(r.log, "unread messages", r.config.Timing.Blind(), r.reportUnread)),
 		monitor.NewQueues(watch),

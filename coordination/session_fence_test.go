@@ -272,7 +272,28 @@ func TestSessionFence_APeerEndsTheSessionsOfItsOwnSecondLogin(t *testing.T) {
 	peer.launch(t, peer.held(nil))
 	harness.Watch(t, d).Await(t, "revoked", `select state from workflow_coordination.executor where executor_id = $1`, lost.ExecutorID)
 	require.Error(t, writeNote(t.Context(), session))
-	require.NotContains(t, peer.log.text(), "cannot_end_sessions")
+}
+
+func TestSessionFence_AStartAndDoctorWarnOfALoginWhoseSessionsOnlyItCanEnd(t *testing.T) {
+	t.Parallel()
+	d := adoptedWithNotes(t)
+	start := func() string {
+		a := openPlain(t, sdkConfig(d))
+		require.NotContains(t, a.log.text(), "cannot_end_sessions", "the owner can end its own sessions")
+		pool, err := coordination.NewPool(a.sdk, d.APIURL)
+		require.NoError(t, err)
+		t.Cleanup(pool.Close)
+		return a.log.text()
+	}
+	require.Regexp(t, `"reason":"cannot_end_sessions".*"login":"`+d.API.Name+`.*pg_signal_backend`, start())
+	found := findingOf(t, d, inspect.UnendableSession)
+	require.Equal(t, inspect.Warning, found.Severity)
+	require.Equal(t, d.API.Name, found.Object)
+	require.Contains(t, found.Remedy, "pg_signal_backend")
+
+	d.Exec(t, d.AdminURL, `grant pg_signal_backend to `+d.Owner.Name)
+	require.NotContains(t, start(), "cannot_end_sessions")
+	require.Equal(t, inspect.OK, findingOf(t, d, inspect.UnendableSession).Severity)
 }
 
 func TestSessionFence_AProcessThatCouldNotEndItsSessionsSaysSoAtItsStart(t *testing.T) {

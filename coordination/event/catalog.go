@@ -27,7 +27,8 @@ func lifecycleLines() []Line {
 		{Coordination, LeaseActive, slog.LevelInfo, "the periodic summary of a living worker"},
 		{Coordination, LeaseLost, slog.LevelError, "the database refused a renewal; the process ends"},
 		{Coordination, RenewalFailed, slog.LevelWarn, "a renewal got no answer; the next uses a new connection"},
-		{Coordination, ServerChanged, slog.LevelWarn, "the server has restarted or is another one; the line says how many runs were discarded"},
+		{Coordination, ServerChanged, slog.LevelWarn, "the server has restarted or is another one; the line says how many runs were discarded, and how many steps will be repeated"},
+		{Coordination, Authentication, slog.LevelWarn, "a login of the worker is refused; it claims nothing, and gives its work back"},
 		{Coordination, ProbeFailed, slog.LevelWarn, "a probe did not finish in time"},
 		{Coordination, ObservationFailed, slog.LevelWarn, "a periodic check failed once"},
 		{Coordination, LooksStalled, slog.LevelError, "a periodic check keeps failing, and no outage explains it"},
@@ -75,7 +76,7 @@ func startupLines() []Line {
 		{Startup, NotReady, slog.LevelInfo, "the process has begun to start"},
 		{Startup, VariableSuspect, slog.LevelWarn, "an environment variable or a setting in the code looks misspelled or wrong, but does not stop the worker"},
 		{Startup, TableUnguarded, slog.LevelWarn, "partitions or tables of an extension lack the guard; the worker starts, and its direct writes to them are not fenced"},
-		{Startup, CannotEndSessions, slog.LevelWarn, "nobody may end the sessions of one of the worker's logins, so its takeover could wait"},
+		{Startup, CannotEndSessions, slog.LevelWarn, "a peer with another login may not end the sessions of one of the worker's logins, so its takeover could wait"},
 		{Startup, VersionUnset, slog.LevelWarn, "each build gets a new version, and nothing moves the work of the previous one"},
 		{Startup, WriteSkipped, slog.LevelWarn, "the process only runs the replay check, so a schema change, a registration or a row lock of its start-up code was left out"},
 		{Startup, DatabaseDown, slog.LevelWarn, "the database does not answer; the worker tries again"},
@@ -101,6 +102,7 @@ func watchdogLines() []Line {
 	}
 	return []Line{
 		verdict(LeaseLost, "the lease is over"),
+		verdict(Authentication, "a login of the worker has been refused for too long"),
 		verdict(RenewalStalled, "no renewal succeeded in time"),
 		verdict(ScanStalled, "no scan succeeded in time"),
 		verdict(ProbeStalled, "no probe finished in time"),

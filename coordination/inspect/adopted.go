@@ -70,6 +70,25 @@ func (e *examination) readUnfencedPools(ctx context.Context, tx pgx.Tx) error {
 	return nil
 }
 
+// readUnendableLogins reports the logins of live workers whose sessions only a peer with the same login could end.
+func (e *examination) readUnendableLogins(ctx context.Context, tx pgx.Tx) error {
+	if e.adoption == nil {
+		return nil
+	}
+	var logins []string
+	if err := tx.QueryRow(ctx, queries.Get("unendable_logins")).Scan(&logins); err != nil {
+		return fmt.Errorf("list logins whose sessions cannot be ended: %w", err)
+	}
+	for _, login := range logins {
+		e.add(Finding{
+			Check: UnendableSession, Severity: Warning, Object: login,
+			Detail: "a peer with another login could not end the sessions of this one, so it could not take over a frozen worker",
+			Remedy: "unless all workers have this login, grant pg_signal_backend to the owner of workflow_coordination",
+		})
+	}
+	return nil
+}
+
 // adapted returns a check with the texts that fit this database. An adopted database needs
 // different ones, because it has no Kesita migration and no separate logins.
 func (e *examination) adapted(c check) check {

@@ -192,6 +192,9 @@ func (e *examination) runReadOnlyChecks(ctx context.Context, tx pgx.Tx, stuck ti
 	if err := e.runCheck(ctx, tx, Fence, e.readUnfencedPools); err != nil {
 		return err
 	}
+	if err := e.runCheck(ctx, tx, UnendableSession, e.readUnendableLogins); err != nil {
+		return err
+	}
 	if err := e.runCheck(ctx, tx, RetentionBehind, e.readDataSources); err != nil {
 		return err
 	}

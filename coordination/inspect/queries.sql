@@ -111,6 +111,20 @@ select array(select e.executor_id::text from workflow_coordination.executor e
                                and not exists (select from pg_depend d where d.classid = 'pg_class'::regclass and d.objid = c.oid and d.deptype = 'e'))
               order by 1)
 
+-- name: unendable_logins
+-- The logins of live workers' sessions that the schema's owner may not end. The condition is that of may_end(), which
+-- older schemas lack, and which not every login may call.
+select array(
+    select distinct l.rolname::text
+      from workflow_coordination.executor e
+      join pg_stat_activity s on s.application_name = 'kesita:' || e.executor_id
+      join pg_roles l on l.oid = s.usesysid
+      join pg_roles o on o.oid = (select n.nspowner from pg_namespace n where n.nspname = 'workflow_coordination')
+     where e.state = 'active' and e.expires_at > clock_timestamp() and not o.rolsuper
+       and not (has_function_privilege(o.oid, 'pg_terminate_backend(integer, bigint)', 'execute') and not l.rolsuper
+                and (pg_has_role(o.oid, l.oid, 'usage') or pg_has_role(o.oid, 'pg_signal_backend', 'usage')))
+     order by 1)
+
 -- name: guarded
 select count(*) from pg_trigger t where t.tgname = 'workflow_lease_guard'
 

@@ -76,3 +76,31 @@ func TestAWorkerOfVersion2WritesCheckpointsInTheMiddleOfAMigration(t *testing.T)
 	require.NoError(t, install(t, d, journal.ThisBuild()))
 	require.Equal(t, "taken", record())
 }
+
+func TestASchemaOfVersion10GetsRestartMarksAndKeepsItsLeases(t *testing.T) {
+	t.Parallel()
+	d := fixture.Copy(t)
+	d.Exec(t, d.OwnerURL, `drop function workflow_coordination.replace_restart_mark, workflow_coordination.restart_mark_of;
+		drop table workflow_coordination.restart_mark;
+		update workflow_coordination.application set schema_version = 10, granted = 10`)
+	executor := d.Executor(t, time.Hour.Milliseconds())
+	worker := d.As(t, executor)
+	require.ErrorIs(t, journal.ThisBuild().Verify(t.Context(), worker, fixture.Application), journal.ErrSchemaOld)
+
+	d.Migrate(t)
+
+	require.NoError(t, journal.ThisBuild().Verify(t.Context(), worker, fixture.Application))
+	renewed, err := worker.Exec(t.Context(), `select where workflow_coordination.renew_executor($1) is not null`, executor)
+	require.NoError(t, err)
+	require.Positive(t, renewed.RowsAffected(), "a worker of version 10 has no mark")
+	replace := func() (found, placed string) {
+		require.NoError(t, worker.QueryRow(t.Context(), `select * from workflow_coordination.replace_restart_mark($1)`, executor).Scan(&found, &placed))
+		return found, placed
+	}
+	found, first := replace()
+	require.Empty(t, found)
+	d.Migrate(t)
+	found, second := replace()
+	require.Equal(t, first, found, "a migration keeps the marks")
+	require.NotEqual(t, first, second)
+}

@@ -113,3 +113,14 @@ func TestRejoin_AConnectedWorkerIsLeftAloneWhileItHoldsNoWork(t *testing.T) {
 	s.o.Exec(t, `update dbos.workflow_status set status = 'PENDING'`)
 	require.Equal(t, "recovered", s.takeOver(t))
 }
+
+func TestRejoin_AWorkerWithAnOpenTransactionIsNotIdle(t *testing.T) {
+	t.Parallel()
+	for _, sql := range []string{`select pg_current_xact_id()`, `select pg_advisory_xact_lock(1)`} {
+		s := newOutage(t)
+		s.o.Exec(t, `update dbos.workflow_status set status = 'SUCCESS'`)
+		_, err := s.d.As(t, s.lost).Exec(t.Context(), `set application_name = 'kesita:`+s.lost.String()+`'; begin; `+sql)
+		require.NoError(t, err)
+		require.Equal(t, "recovered", s.takeOver(t), sql)
+	}
+}

@@ -39,11 +39,23 @@ func (id Identity) FenceExamined(control *pgx.ConnConfig, config *pgxpool.Config
 		config.ConnConfig.ConnectTimeout = id.Timing.Connect
 	}
 	id.lendPassword(config)
+	dropStale(config)
 	if id.Pooled {
 		startup.DeferInPool(config)
 	}
 	AddTracer(config.ConnConfig, admission.Of(id.ExecutorID).Keeper())
 	return nil
+}
+
+// dropStale makes a pool replace the connections of admission.IsStale.
+func dropStale(config *pgxpool.Config) {
+	prepare := PrepareHook(config)
+	config.PrepareConn = func(ctx context.Context, conn *pgx.Conn) (bool, error) {
+		if admission.IsStale(conn.PgConn()) {
+			return false, nil
+		}
+		return prepare(ctx, conn)
+	}
 }
 
 // Admits returns ErrNotWorker or ErrPlaintext if a pool with this login or transport cannot be fenced.
@@ -85,6 +97,7 @@ func (id Identity) FenceConnection(connection *pgx.ConnConfig) {
 
 // wrapDialer gives the connections of a caller's dialer our timeout for an unresponsive server.
 func (id Identity) wrapDialer(dial pgconn.DialFunc) pgconn.DialFunc {
+	dial = admission.Of(id.ExecutorID).Dialer(dial)
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
 		if err != nil {

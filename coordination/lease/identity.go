@@ -17,6 +17,7 @@ import (
 	"github.com/kesita/platform/coordination/internal/admission"
 	"github.com/kesita/platform/coordination/internal/pgwrite"
 	"github.com/kesita/platform/coordination/internal/runfence"
+	"github.com/kesita/platform/coordination/internal/signin"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/coordination/timing"
@@ -41,6 +42,8 @@ type Identity struct {
 	// Refused is called for each write that the fence refuses, even if the writer ignores the
 	// error. It may be nil.
 	Refused func(error)
+	// LoginRefused is called when a connection fails because its login is refused. It may be nil.
+	LoginRefused func()
 	// Acquired is called each time that a pool hands out a connection. It may be nil.
 	Acquired func(ctx context.Context, conn *pgx.Conn)
 	// AnyTransport accepts a URL that does not verify the server's certificate. Without it, such a
@@ -78,6 +81,8 @@ type Identity struct {
 // stricter levels.
 func (id Identity) Apply(config *pgx.ConnConfig) {
 	id.setParameters(config)
+	// The pools of Fence do without it, because Linux also applies it to a client that reads a result slowly.
+	startup.Set(config, "tcp_user_timeout", milliseconds(id.Timing.SilentPeer))
 	if id.patient {
 		allowLongTransactions(config)
 	} else {
@@ -87,7 +92,7 @@ func (id Identity) Apply(config *pgx.ConnConfig) {
 	startup.Set(config, "default_transaction_isolation", "read committed")
 	config.ConnectTimeout = id.connectTimeout(config)
 	if !id.copies(config.ConnString()) {
-		config.DialFunc, config.OnPgError = dialer(id.Timing), id.onError
+		config.DialFunc, config.OnPgError = admission.Of(id.ExecutorID).Dialer(dialer(id.Timing)), id.onError
 		return
 	}
 	config.DialFunc, config.BuildContextWatcherHandler = id.wrapDialer(config.DialFunc), cancelAtOnce
@@ -109,7 +114,6 @@ func (id Identity) sessionName() string { return "kesita:" + id.ExecutorID.Strin
 func (id Identity) setParameters(config *pgx.ConnConfig) {
 	config.RuntimeParams["application_name"] = "kesita:" + id.ExecutorID.String()
 	startup.Set(config, identitySetting, id.ExecutorID.String())
-	startup.Set(config, "tcp_user_timeout", milliseconds(id.Timing.SilentPeer))
 	startup.Set(config, "synchronous_commit", id.commits(config))
 	id.requireArrival(config)
 	markErrors(config)
@@ -135,6 +139,13 @@ func (id Identity) checkTransport(config *pgx.ConnConfig) error {
 func (id Identity) noteRefusal(e *pgconn.PgError) {
 	if id.Refused != nil && pgerr.RefusedWrite(e) {
 		id.Refused(e)
+	}
+	id.noteRefusedLogin(e)
+}
+
+func (id Identity) noteRefusedLogin(err error) {
+	if id.LoginRefused != nil && signin.IsRefusal(err) {
+		id.LoginRefused()
 	}
 }
 
@@ -197,6 +208,7 @@ func (id Identity) PoolConfig(url string, maxConns int32) (*pgxpool.Config, erro
 		}
 	}
 	id.reportAcquired(config)
+	dropStale(config)
 	AddTracer(config.ConnConfig, admission.Of(id.ExecutorID).Keeper())
 	config.MaxConns = maxConns
 	config.MinConns = 0
@@ -235,6 +247,7 @@ func (id Identity) JournalConfig(url string, maxConns int32) (*pgxpool.Config, e
 // respond, pgerr.Of classifies the error as an outage.
 func (id Identity) SignIn(ctx context.Context, config *pgx.ConnConfig) error {
 	err := id.addCredentials(ctx, config)
+	id.noteRefusedLogin(err)
 	if err == nil && id.Pooled {
 		startup.Defer(config)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/internal/admission"
+	"github.com/kesita/platform/coordination/internal/signin"
 	"github.com/kesita/platform/coordination/loop"
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/coordination/timing"
@@ -74,12 +75,14 @@ type Lease struct {
 	visits singleflight.Group
 
 	// renewMu serialises renewals and guards the fields down to closed. It is held during network calls, so
-	// only renewals, Release and Abandon may wait for it.
+	// only renewals and the end of the executor may wait for it.
 	renewMu sync.Mutex
 	conn    *pgx.Conn
 	// server is where the lease was last renewed, until expires by that server's clock. reached is where conn leads.
 	server, reached admission.Server
 	expires         time.Time
+	// mark is what this executor has left on server; see restart_mark in sql/rejoin.sql.
+	mark string
 	// attempted is when the last attempt to renew ended. awaySince is zero unless it failed.
 	attempted, awaySince time.Time
 	closed               bool
@@ -111,7 +114,7 @@ func Acquire(ctx context.Context, config Config) (*Lease, error) {
 	var adopted bool
 	err := config.Control.QueryRow(ctx, queries.Get("register"), o.ExecutorID, o.Application, o.Version,
 		config.Timing.Lease.Milliseconds(), config.Timing.Transaction.Milliseconds(), o.BuildVersion, o.BuildRevision, config.Patient).
-		Scan(&l.expires, &adopted, &l.server.Started, &l.server.Reset)
+		Scan(&l.expires, &adopted, &l.server.Started, &l.server.Reset, &l.mark)
 	if err != nil {
 		return nil, fmt.Errorf("register executor: %w", err)
 	}
@@ -216,7 +219,7 @@ func (l *Lease) connection(ctx context.Context) (*pgx.Conn, error) {
 	if l.conn != nil && !l.conn.IsClosed() {
 		return l.conn, nil
 	}
-	conn, err := l.connect(ctx)
+	conn, err := l.connectToRenew(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("connect to renew lease: %w", err)
 	}
@@ -309,7 +312,16 @@ func (l *Lease) BlameNobody() { l.blame([]string{}) }
 func (l *Lease) blame(workflowIDs []string) {
 	ctx, cancel := context.WithTimeout(context.Background(), l.config.Timing.ForcedExit)
 	defer cancel()
-	if _, err := l.config.Control.Exec(ctx, queries.Get("note"), l.config.Owner.ExecutorID, nil, workflowIDs, nil, nil); err != nil {
+	args := []any{l.config.Owner.ExecutorID, nil, workflowIDs, nil, nil}
+	_, err := l.config.Control.Exec(ctx, queries.Get("note"), args...)
+	if signin.Refused(err) { // the connection for renewals may be the only one that is left
+		l.renewMu.Lock()
+		defer l.renewMu.Unlock()
+		if l.conn != nil {
+			_, err = l.conn.Exec(ctx, queries.Get("note"), args...)
+		}
+	}
+	if err != nil {
 		l.config.Log.Warn(ctx, event.Coordination, event.ObservationFailed, event.Fault(err))
 	}
 }

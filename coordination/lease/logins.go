@@ -63,6 +63,16 @@ func (o login) run(ctx context.Context, use func(Connection) error) error {
 	return use(conn)
 }
 
+// Try opens a connection with each login, and returns the errors of those that failed.
+func (l *Logins) Try(ctx context.Context) (failures []error) {
+	for _, one := range l.all() {
+		if err := one.run(ctx, func(Connection) error { return nil }); err != nil {
+			failures = append(failures, err)
+		}
+	}
+	return failures
+}
+
 // EndSessions is the function EndSessions, for the sessions of all these logins.
 func (l *Logins) EndSessions(ctx context.Context, control *pgxpool.Pool, executor uuid.UUID) (int, error) {
 	sessions, denied := EndSessions(ctx, control, executor)

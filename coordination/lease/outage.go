@@ -8,13 +8,15 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/kesita/platform/coordination/internal/admission"
+	"github.com/kesita/platform/coordination/internal/signin"
 	"github.com/kesita/platform/coordination/pgerr"
 )
 
 const (
 	diskFull           = "53100"
 	tooManyConnections = "53300"
-	mustRejoin         = "KF010"
+	mustRejoin         = admission.MustRejoin
 )
 
 // trial is one attempt to confirm an outage. outage and ended are set before done is closed.
@@ -25,7 +27,7 @@ type trial struct {
 }
 
 // IsOutage reports whether an error of an application's statement means that the database is out of
-// service. That is so if the statement's connection died, or if a connection of our own fails too.
+// service. That is so if the statement's connection died, if the worker's login was refused, or if a connection of our own fails too.
 //
 // The SQLSTATE alone cannot tell. A write in a transaction that was begun READ ONLY gets the same
 // one as a write after a fail-over, and a foreign table passes on the errors of another server.
@@ -35,6 +37,8 @@ type trial struct {
 func (l *Lease) IsOutage(ctx context.Context, err error) bool {
 	_, connecting := errors.AsType[*pgconn.ConnectError](err)
 	switch {
+	case signin.Refused(err):
+		return true
 	case connecting && !FailedToConnect(err):
 		return false
 	case pgerr.Disconnected(err), stateOf(err) == mustRejoin, connecting && stateOf(err) == tooManyConnections:

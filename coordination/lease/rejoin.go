@@ -13,6 +13,8 @@ import (
 
 // Change describes a server that has restarted since the last renewal, or is another one.
 type Change struct {
+	// Intact says that the server has lost no commit, because it was stopped cleanly and has the same data.
+	Intact bool
 	// Kept is a time before which the server has lost no commit. It is zero if none is known.
 	Kept time.Time
 	// Crashed says that the server has restarted itself because one of its processes died.
@@ -33,16 +35,24 @@ func (l *Lease) rejoin(ctx context.Context, conn *pgx.Conn) (expires *time.Time,
 	}
 	ctx, cancel := context.WithTimeout(ctx, l.config.Timing.RenewAttempt+l.config.Timing.Statement)
 	defer cancel()
+	mark := l.mark
 	err = pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
 		var found time.Time
 		err := tx.QueryRow(ctx, queries.Get("rejoin"), l.config.Owner.ExecutorID, away).Scan(&found, &expires)
-		if err != nil || server == before || l.config.Check == nil {
+		if err != nil || server == before {
 			return err
 		}
-		change := Change{Crashed: server.Started == before.Started}
+		var foundMark string
+		err = tx.QueryRow(ctx, queries.Get("replace_mark"), l.config.Owner.ExecutorID).Scan(&foundMark, &mark)
+		if err != nil || l.config.Check == nil {
+			return err
+		}
+		var change Change
 		if !found.Before(l.expires) { // the last renewal has survived, and with it every earlier commit
 			change.Kept = l.lastSent()
+			change.Intact = foundMark != "" && foundMark == l.mark
 		}
+		change.Crashed = server.Started == before.Started && !change.Intact
 		return l.config.Check(ctx, tx, change)
 	})
 	switch {
@@ -51,7 +61,7 @@ func (l *Lease) rejoin(ctx context.Context, conn *pgx.Conn) (expires *time.Time,
 	case err != nil:
 		return nil, fmt.Errorf("rejoin: %w", err)
 	}
-	l.server, l.awaySince = server, time.Time{}
+	l.server, l.mark, l.awaySince = server, mark, time.Time{}
 	l.gate.Arrive(server)
 	return expires, nil
 }
@@ -83,4 +93,29 @@ func (l *Lease) visit(ctx context.Context, server admission.Server) {
 	case <-done:
 	case <-ctx.Done():
 	}
+}
+
+// connectToRenew is connect, except that it takes precedence over the sessions that may not write yet. They wait for
+// this renewal, so if they filled the server or a pooler, neither would ever go on. A full pooler does not answer.
+func (l *Lease) connectToRenew(ctx context.Context) (*pgx.Conn, error) {
+	const pause = 50 * time.Millisecond // the server needs a moment to end a session
+	isFull := func(err error) bool {
+		const pooler = "08P01" // PgBouncer's code for all of its errors
+		return stateOf(err) == tooManyConnections || stateOf(err) == pooler || errors.Is(err, context.DeadlineExceeded)
+	}
+	conn, err := l.connect(ctx)
+	if !isFull(err) || l.gate.CloseUnadmitted() == 0 {
+		return conn, err
+	}
+	defer l.gate.PauseDials()()
+	for began := time.Now(); isFull(err) && time.Since(began) < l.config.Timing.LeaseCheck; {
+		l.gate.CloseUnadmitted()
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(pause):
+		}
+		conn, err = l.connect(ctx)
+	}
+	return conn, err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/internal/codec"
 	"github.com/kesita/platform/coordination/internal/runfence"
+	"github.com/kesita/platform/coordination/internal/signin"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/pgerr"
@@ -82,6 +83,7 @@ func (r *run) claimLost(ctx context.Context) bool {
 // record writes a checkpoint outside any transaction of the step. A shutdown does not interrupt the
 // write, because the finished step would then run again.
 func (r *run) record(s *step, number int, record journal.Record) (journal.Record, error) {
+	r.fence.StepReturned(number)
 	if err := r.aborted(); err != nil {
 		return record, err
 	}
@@ -121,7 +123,8 @@ func (r *run) retryJournal(try func() error) error {
 			break
 		}
 		attrs := []slog.Attr{slog.String("workflow_id", r.WorkflowID), event.Fault(err)}
-		if !pgerr.Heals(err) || time.Since(began) > h.config.Timing.HungWorkflow && (!h.config.Patient || pgerr.Of(err) != pgerr.Outage) {
+		heals := pgerr.Heals(err) || signin.Refused(err) // a refusal that lasts ends the process
+		if !heals || time.Since(began) > h.config.Timing.HungWorkflow && (!h.config.Patient || pgerr.Of(err) != pgerr.Outage) {
 			return h.endProcess(r.sdk, event.CheckpointFailed, err, attrs...)
 		}
 		h.config.Log.Warn(r.sdk, event.Workflow, event.Infrastructure, attrs...)

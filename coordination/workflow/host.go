@@ -13,6 +13,7 @@ import (
 
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/internal/runfence"
+	"github.com/kesita/platform/coordination/internal/signin"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/pgerr"
@@ -37,8 +38,8 @@ type HostConfig struct {
 	// Blame records that the process is ending because of this workflow, so that no other workflow
 	// loses an attempt.
 	Blame func(workflowID string)
-	// Patient makes a run end without an outcome, where an error of the database would otherwise end the process or use up
-	// a step's budget. Its workflow continues from the journal.
+	// Patient makes a run end without an outcome, where an error of the database would otherwise end the process.
+	// Its workflow continues from the journal.
 	Patient bool
 	// Fence stops the writes of a run whose workflow has another. It may be nil.
 	Fence *runfence.Fence
@@ -151,7 +152,7 @@ func (h *Host) endProcess(ctx context.Context, reason event.Reason, cause error,
 		return errReplaced
 	}
 	h.config.Trip(reason, attrs...)
-	if r, class := runOf(ctx), pgerr.Of(cause); r != nil && class != pgerr.Fenced && class != pgerr.Outage {
+	if r, class := runOf(ctx), pgerr.Of(cause); r != nil && class != pgerr.Fenced && class != pgerr.Outage && !signin.Refused(cause) {
 		h.config.Blame(r.WorkflowID)
 	}
 	<-ctx.Done()

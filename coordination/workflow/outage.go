@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/kesita/platform/coordination/internal/signin"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/pgerr"
 )
@@ -27,13 +28,15 @@ func ofCheckpoint(err error) error {
 }
 
 // isTemporary reports whether an error that the service's code returned is a conflict, a timeout of
-// our own statement, or an outage of the service's database. Errors that only have the SQLSTATE of an
+// our own statement, a refusal of the worker's login, or an outage of the service's database. Errors that only have the SQLSTATE of an
 // outage, such as an exceeded temp_file_limit, are the service's own.
 func (h *Host) isTemporary(ctx context.Context, err error) bool {
 	_, ours := errors.AsType[checkpointError](err)
 	_, connecting := errors.AsType[*pgconn.ConnectError](err)
 	_, tooSlow := errors.AsType[*timeLimitError](nameTimeLimit(err, h.config.Timing))
 	switch {
+	case signin.Refused(err):
+		return true
 	case !pgerr.Heals(err), tooSlow:
 		return false
 	case ours, pgerr.Of(err) == pgerr.Transient:

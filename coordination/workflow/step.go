@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/kesita/platform/coordination/event"
+	"github.com/kesita/platform/coordination/internal/signin"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/internal/tracing"
@@ -21,7 +22,8 @@ type StepOption func(*step)
 // Budget limits the time that a step may take, including all its tries and the pauses between them.
 // Default: Timing.StepExecute (30 min). When the time is up, the step's context is cancelled, and
 // the step fails with [ErrStepBudget]. It may fail earlier, if its next try would be due only after
-// that. Time in the queue does not count, and neither does a try that a takeover cuts off.
+// that. Time in the queue does not count, and neither does a try that a takeover cuts off. If an
+// outage of the database has used up some of the budget, the step is repeated with a new one.
 //
 // With a budget of 0 or less, the step fails without running, and its error matches both
 // [ErrRequest] and ErrStepBudget.
@@ -157,6 +159,7 @@ func RunStep[R any](ctx Context, name string, fn func(ctx context.Context) (R, e
 		if err := r.checkClaim(); err != nil {
 			return journal.Record{}, err
 		}
+		r.fence.StepBegins(number)
 		value, failed := attempt(ctx, s, encoding(r, scripted(r, name, fn)))
 		return r.record(s, number, journal.Record{Name: name, Value: value, Err: failed})
 	})
@@ -232,7 +235,7 @@ func execute[R any](ctx context.Context, s *step, fn func(context.Context) (R, e
 		case pgerr.Of(err) == pgerr.Fenced:
 			return none, s.host.endProcess(ctx, event.FenceRefused, err, s.attrs(err)...)
 		case s.host.isTemporary(ctx, err):
-			s.away = s.away || pgerr.Of(err) == pgerr.Outage
+			s.away = s.away || pgerr.Of(err) == pgerr.Outage || signin.Refused(err)
 		case !s.calls.retryable(err):
 			return out, err
 		default:
@@ -253,9 +256,10 @@ func execute[R any](ctx context.Context, s *step, fn func(context.Context) (R, e
 }
 
 // awaitLease returns nil once the database has confirmed the lease. While the database is
-// unreachable, it keeps asking until the lease is confirmed or lost, or the budget is used up.
+// unreachable, it keeps asking until the lease is confirmed or lost, or the budget is used up. It gives up at
+// once if the worker's login is refused, so that a peer can run the step.
 func (s *step) awaitLease(ctx, limited context.Context) error {
-	if s.fenced {
+	if s.fenced && !s.away {
 		return nil
 	}
 	for logged := false; ; logged = true {
@@ -267,6 +271,9 @@ func (s *step) awaitLease(ctx, limited context.Context) error {
 			return limited.Err()
 		case pgerr.Of(err) == pgerr.Fenced:
 			return s.host.endProcess(ctx, event.LeaseLost, err, s.attrs(err)...)
+		case signin.Refused(err):
+			s.away = true
+			return err
 		case !logged:
 			s.away = true
 			s.host.config.Log.Warn(ctx, event.Workflow, event.Infrastructure, s.attrs(err)...)
@@ -278,7 +285,8 @@ func (s *step) awaitLease(ctx, limited context.Context) error {
 }
 
 // timeoutError returns the error for a step whose time is up. That is the error of ctx if the
-// workflow itself has ended, and otherwise ErrStepBudget together with the step's last error.
+// workflow itself has ended, and otherwise ErrStepBudget together with the step's last error. If an outage
+// has used up some of the time, it discards the run instead, and the next run has a new budget.
 func (s *step) timeoutError(ctx, limited context.Context, last error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -286,12 +294,14 @@ func (s *step) timeoutError(ctx, limited context.Context, last error) error {
 	if interrupted(limited) {
 		return runOf(ctx).abortOn(errTaken)
 	}
-	if s.host.config.Patient && !s.away { // the function itself may have been waiting for the database
+	r := runOf(ctx)
+	if r.fence != nil && !s.away { // the function itself may have been waiting for the database
 		_, err := s.host.config.CheckLease(ctx)
 		s.away = pgerr.Of(err) == pgerr.Outage
 	}
-	if s.away && s.host.discard(ctx, s.attrs(last)...) {
-		return errReplaced
+	if r.fence != nil && s.away {
+		r.fence.Discard()
+		return r.abortOn(errReplaced)
 	}
 	return fmt.Errorf("step %s: %w of %s: %w", s.name, ErrStepBudget, s.budget, last)
 }

@@ -47,11 +47,13 @@ func RunTransaction[R any](ctx Context, name string, fn func(ctx context.Context
 		_, failed = attempt(ctx, s, func(ctx context.Context) (any, error) {
 			refused = nil
 			err := r.host.transactionStore().Transact(ctx, func(tx journal.Tx) error {
+				r.fence.StepBegins(number)
 				value, err := body(context.WithValue(ctx, transactionKey{}, &transaction{tx: tx}))
 				if err != nil {
 					return err
 				}
 				record = journal.Record{Name: name, Value: value, Took: time.Since(s.began)}
+				r.fence.DiscardIfInDoubt(number)
 				refused = cmp.Or(r.aborted(), r.admit(record)) // fn may have ignored a message that does not fit
 				if refused != nil {
 					return refused

@@ -4,7 +4,7 @@
 //   - In an adopted database, the server has recorded the session, so that a revocation finds it and ends it. The database's
 //     half of that fence is coordination/lease/sql/sessions.sql.
 //
-// Until then the session is kept read-only, as on a standby. So are all sessions of an adopted database after a clean stop, when
+// Until then the session is kept read-only, as on a standby; see held.go. So are all sessions of an adopted database after a clean stop, when
 // the application may still be answering reads. That costs round trips before each statement. It does not stop a write that
 // shares a round trip with BEGIN READ WRITE.
 package admission
@@ -18,6 +18,7 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 	"weak"
 
 	"github.com/google/uuid"
@@ -26,7 +27,6 @@ import (
 
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/coordination/sqlfile"
-	"github.com/kesita/platform/internal/startup"
 )
 
 //go:embed queries.sql
@@ -38,6 +38,8 @@ type Gate struct {
 	// holder is nil until Open.
 	holder   atomic.Pointer[Holder]
 	released atomic.Bool
+	// dialsResumed is set during PauseDials, and is closed at its end.
+	dialsResumed atomic.Pointer[chan struct{}]
 
 	// mu guards server, and the sessions whose servers are known.
 	mu       sync.Mutex
@@ -91,15 +93,15 @@ func (g *Gate) Open(holder Holder, server Server) {
 // Release makes all sessions of an adopted database read-only, because the executor has given up its lease.
 func (g *Gate) Release() { g.released.Store(true) }
 
-// Keeper returns the tracer that each of the executor's pools needs.
-func (g *Gate) Keeper() startup.Keeper { return startup.Keeper{Then: g.Admit, Failed: explain} }
-
 // session is what a connection keeps under sessionKey.
 type session struct {
 	gate           *Gate
 	pooled, exempt bool
-	// admitted is set once the session may write. held is set while it is kept read-only instead.
-	admitted, held bool
+	// admitted is set once the session may write. held is set while it is kept read-only instead, and refused
+	// is when that was last decided.
+	admitted atomic.Bool
+	held     bool
+	refused  time.Time
 	// server and socket are set once its server has been identified.
 	server Server
 	socket net.Conn
@@ -134,12 +136,12 @@ func (g *Gate) Admit(ctx context.Context, conn *pgconn.PgConn, renamed bool) err
 		conn.CustomData()[sessionKey] = s
 	}
 	if renamed && s.pooled {
-		s.admitted = false
+		s.admitted.Store(false)
 	}
 	if s.exempt || s.gate.holder.Load() == nil || conn.TxStatus() == 'E' { // a failed transaction can only end
 		return nil
 	}
-	if !s.admitted && !s.gate.released.Load() {
+	if !s.admitted.Load() && !s.gate.released.Load() {
 		if err := s.admit(ctx, conn); err != nil {
 			return fmt.Errorf("admit session: %w", err)
 		}
@@ -156,7 +158,7 @@ func (s *session) admit(ctx context.Context, conn *pgconn.PgConn) error {
 		return nil
 	}
 	server, err := Identify(ctx, conn)
-	if err == nil && server != s.gate.Server() {
+	if err == nil && !s.gate.enter(s, server, conn.Conn()) {
 		s.gate.holder.Load().Visit(ctx, server)
 	}
 	if server != (Server{}) && !s.gate.enter(s, server, conn.Conn()) && err == nil {
@@ -166,14 +168,14 @@ func (s *session) admit(ctx context.Context, conn *pgconn.PgConn) error {
 		err = s.record(ctx, conn)
 	}
 	if pg, refused := errors.AsType[*pgconn.PgError](err); errors.Is(err, errUnchecked) || refused && pgerr.Of(pg) == pgerr.Outage && !conn.IsClosed() {
-		s.held = true // reads may still work
+		s.held, s.refused = true, time.Now() // reads may still work
 		return ctx.Err()
 	}
 	if err == nil && s.held {
 		err = conn.Exec(ctx, queries.Get("writable")).Close()
 		s.held = err != nil
 	}
-	s.admitted = err == nil
+	s.admitted.Store(err == nil)
 	return err
 }
 
@@ -202,23 +204,9 @@ func (s *session) record(ctx context.Context, conn *pgconn.PgConn) error {
 	return err
 }
 
-// explain turns the server's refusal of a write after a release into the fence's error. In a session that waits for
-// the check of its server, that refusal becomes an outage, which no trial of another connection could confirm.
-func explain(conn *pgconn.PgConn, err error) {
-	const readOnly, leaseEnded, mustRejoin = "25006", "KF002", "KF010"
-	s, attached := conn.CustomData()[sessionKey].(*session)
-	switch e, refused := errors.AsType[*pgconn.PgError](err); {
-	case !refused || e.Code != readOnly || !attached:
-	case s.isReleased():
-		e.Code, e.Message = leaseEnded, fmt.Sprintf("write refused: lease of executor %s was released", s.gate.executor)
-	case s.held && conn.ParameterStatus("in_hot_standby") != "on":
-		e.Code = mustRejoin
-	}
-}
-
-// CanBeEnded reports whether the sessions of a login can be ended by that login itself, or by the owner of the
-// coordination schema.
-func CanBeEnded(ctx context.Context, control *pgxpool.Pool, login string) (can bool, err error) {
-	err = control.QueryRow(ctx, queries.Get("can_be_ended"), login).Scan(&can)
-	return can, err
+// CanBeEnded reports whether the owner of the coordination schema can end the sessions of a login, and returns its name.
+// The login "" is that of control.
+func CanBeEnded(ctx context.Context, control *pgxpool.Pool, login string) (name string, can bool, err error) {
+	err = control.QueryRow(ctx, queries.Get("can_be_ended"), login).Scan(&name, &can)
+	return name, can, err
 }

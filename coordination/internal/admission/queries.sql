@@ -31,5 +31,6 @@ set default_transaction_read_only = on; set transaction_read_only = on
 reset default_transaction_read_only
 
 -- name: can_be_ended
-select workflow_coordination.may_end(l.oid, l.oid) or workflow_coordination.may_end(n.nspowner, l.oid)
-  from pg_catalog.pg_roles l, pg_catalog.pg_namespace n where l.rolname = $1 and n.nspname = 'workflow_coordination'
+select l.rolname::text, workflow_coordination.may_end(n.nspowner, l.oid)
+  from pg_catalog.pg_roles l, pg_catalog.pg_namespace n
+ where l.rolname = coalesce(nullif($1::text, ''), session_user) and n.nspname = 'workflow_coordination'

@@ -52,13 +52,17 @@ func (g *Gate) closeOthers(next Server) {
 		if s == nil || s.server.Started == next.Started {
 			return s == nil
 		}
-		socket := s.socket
-		if secured, is := socket.(*tls.Conn); is { // closing TLS itself would wait to say goodbye
-			socket = secured.NetConn()
-		}
-		_ = socket.Close()
+		_ = s.closeSocket()
 		return true
 	})
+}
+
+// closeSocket breaks the connection from any goroutine. The caller holds Gate.mu.
+func (s *session) closeSocket() error {
+	if secured, is := s.socket.(*tls.Conn); is { // closing TLS itself would wait to say goodbye
+		return secured.NetConn().Close()
+	}
+	return s.socket.Close()
 }
 
 // Arrive lets sessions write to a server. It closes those that wait on another one, where each write would fail.

@@ -29,6 +29,8 @@ type Config struct {
 	Running func() []string
 	// InRun reports whether a context belongs to a run. Such a caller is no poll, which saves reading its stack.
 	InRun func(ctx context.Context) bool
+	// Paused reports whether the polls must claim nothing for now. It may be nil.
+	Paused func() bool
 	// Next is told of every statement too.
 	Next pgx.QueryTracer
 }
@@ -178,7 +180,7 @@ func (d *Dispatcher) TraceQueryStart(ctx context.Context, conn *pgx.Conn, q pgx.
 		d.noteOutcome(q.Args)
 	case s.statement == undocumented.ListQueues && undocumented.CurrentRunnerCall() == undocumented.ReadingQueues:
 		undocumented.ReadIntervalAs(q.Args, queries.Get("shortened_interval"), d.pauses())
-	case s.statement == undocumented.Claim && d.closed.Load():
+	case s.statement == undocumented.Claim && (d.closed.Load() || d.config.Paused != nil && d.config.Paused()):
 		undocumented.ClaimNothing(q.Args)
 	case s.runner == nil:
 	case s.statement == undocumented.Claim && s.runner.round.miscounted:

@@ -124,7 +124,7 @@ func (p *Pool) hooked() *pgxpool.Config {
 	config.BeforeConnect = p.beforeConnect
 	prepare := lease.PrepareHook(p.config)
 	config.PrepareConn = func(ctx context.Context, conn *pgx.Conn) (bool, error) {
-		if p.outdated(conn) {
+		if p.outdated(conn) || admission.IsStale(conn.PgConn()) {
 			return false, nil
 		}
 		return prepare(ctx, conn)
@@ -136,10 +136,22 @@ func (p *Pool) hooked() *pgxpool.Config {
 
 // register makes the pool known to later leases, and binds it to an earlier one.
 func (p *Pool) register(ctx context.Context) {
-	process.mu.Lock()
-	process.pools = append(slices.DeleteFunc(process.pools, func(w weak.Pointer[Pool]) bool { return w.Value() == nil }), weak.Make(p))
-	process.mu.Unlock()
+	p.list()
 	_, _ = p.resolve(ctx) // the pool's first use tries again, and gets the error
+}
+
+// list makes the pool known to later leases.
+func (p *Pool) list() {
+	process.mu.Lock()
+	defer process.mu.Unlock()
+	process.pools = append(slices.DeleteFunc(process.pools, func(w weak.Pointer[Pool]) bool { return w.Value() == nil }), weak.Make(p))
+}
+
+// unlist keeps later leases from considering a pool that has been closed.
+func (p *Pool) unlist() {
+	process.mu.Lock()
+	defer process.mu.Unlock()
+	process.pools = slices.DeleteFunc(process.pools, func(w weak.Pointer[Pool]) bool { return w.Value() == p })
 }
 
 func (p *Pool) namesDatabaseOf(l *Lease) bool {

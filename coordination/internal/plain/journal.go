@@ -2,13 +2,17 @@ package plain
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/kesita/platform/coordination/internal/admission"
 	"github.com/kesita/platform/coordination/internal/runfence"
+	"github.com/kesita/platform/coordination/internal/signin"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/pgerr"
 )
@@ -50,6 +54,7 @@ func (j Journal) TraceAcquireStart(ctx context.Context, pool *pgxpool.Pool, data
 		ctx = j.Runs.holdAwait(ctx, c.awaits)
 	}
 	j.Progress.holdBeforeStep(ctx)
+	j.Progress.holdStepInDoubt(ctx)
 	if !isClosed(j.Launched) && undocumented.CurrentRunnerCall() != undocumented.NoRunnerCall {
 		select {
 		case <-j.Launched:
@@ -146,7 +151,7 @@ func (j Journal) prepare(ctx context.Context, own *run, use undocumented.Use, q 
 	noteReplay := j.Runs.watchLookup(ctx, own, use, q)
 	switch use {
 	case undocumented.StepLookup:
-		if err := j.Runs.awaitLease(ctx); err != nil {
+		if err := j.Runs.awaitLease(ctx, own); err != nil {
 			undocumented.Refuse(q.Args, err)
 		} else if own != nil {
 			return then(ctx, func(rows int64) { noteReplay(rows > 0); j.Runs.lookedUp(own, step.Number, rows > 0) })
@@ -197,6 +202,9 @@ func (j Journal) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, q pgx.TraceQ
 	if next, found := ctx.Value(sequelKey{}).(sequel); found && q.Err == nil {
 		next(q.CommandTag.RowsAffected())
 	}
+	if e, refused := errors.AsType[*pgconn.PgError](q.Err); refused && e.Code == admission.MustRejoin {
+		undocumented.MakeRetryable(e) // on a pool that the application shares; see lease.Identity.JournalConfig
+	}
 	j.noteError(ctx, q.Err)
 }
 
@@ -206,7 +214,7 @@ func (Journal) TraceRelease(_ *pgxpool.Pool, data pgxpool.TraceReleaseData) { ru
 // noteError handles an error on the SDK's pool. If it is a platform fault that the SDK will pass on to
 // a workflow instead of retrying, that run is discarded.
 func (j Journal) noteError(ctx context.Context, err error) {
-	if !pgerr.Infrastructure(err) || uninformative(ctx) {
+	if !pgerr.Infrastructure(err) && !signin.Refused(err) || uninformative(ctx) {
 		return
 	}
 	j.Failed(err)

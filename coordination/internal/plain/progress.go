@@ -108,7 +108,8 @@ func (p *Progress) positionOf(workflowID string) *position {
 type stepStatement struct {
 	undocumented.Step
 	use undocumented.Use
-	// purpose and goroutine are set for a StepLookup.
+	// purpose, selects and goroutine are set for a StepLookup.
+	selects   bool
 	purpose   undocumented.Purpose
 	goroutine uint64
 	// sent is set if the statement writes the checkpoint.
@@ -126,7 +127,7 @@ func (p *Progress) statementBegins(ctx context.Context, use undocumented.Use, q 
 	switch use {
 	case undocumented.StepLookup:
 		from := undocumented.CurrentLookup()
-		lookup := stepStatement{Step: undocumented.StepOf(args), use: use, purpose: from.Purpose}
+		lookup := stepStatement{Step: undocumented.StepOf(args), use: use, purpose: from.Purpose, selects: from.Selects}
 		if !from.Sequential {
 			lookup.goroutine = goroutine.ID()
 		}
@@ -136,6 +137,7 @@ func (p *Progress) statementBegins(ctx context.Context, use undocumented.Use, q 
 		}
 		return context.WithValue(ctx, stepKey{}, lookup)
 	case undocumented.StepSuccess, undocumented.StepFailure:
+		p.fenceOf(ctx).DiscardIfInDoubt(undocumented.StepOf(args).Number)
 		return context.WithValue(ctx, stepKey{}, stepStatement{Step: undocumented.StepOf(args), use: use, sent: time.Now()})
 	case undocumented.History:
 		if !undocumented.RecordsCall(q.SQL) {
@@ -146,23 +148,6 @@ func (p *Progress) statementBegins(ctx context.Context, use undocumented.Use, q 
 		return context.WithValue(ctx, endedKey{}, undocumented.EndedWorkflow(args))
 	default:
 		return ctx
-	}
-}
-
-// noteReliance tells the run of ctx about a checkpoint that it has read or written, or about a write that one of its steps
-// has made through the SDK, such as a message.
-func (p *Progress) noteReliance(ctx context.Context, q pgx.TraceQueryEndData) {
-	if q.Err != nil || q.CommandTag.RowsAffected() == 0 {
-		return
-	}
-	if step, is := ctx.Value(stepKey{}).(stepStatement); is {
-		p.fenceOf(ctx).Recorded(step.Number, step.sent)
-	} else if !q.CommandTag.Select() && undocumented.InStep() {
-		if run := p.fenceOf(ctx); run != nil {
-			run.Wrote()
-		} else {
-			p.runs.config.Fence.WroteWithoutRun()
-		}
 	}
 }
 

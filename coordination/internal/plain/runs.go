@@ -14,6 +14,7 @@ import (
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/internal/goroutine"
 	"github.com/kesita/platform/coordination/internal/runfence"
+	"github.com/kesita/platform/coordination/internal/signin"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/coordination/timing"
@@ -345,8 +346,8 @@ func (r *Runs) forgetCaller() {
 
 // awaitLease returns nil once the database has confirmed the lease, and retries while the database
 // does not answer. A process that is about to end must start no step, so after the watchdog's
-// verdict it blocks until the SDK is shut down.
-func (r *Runs) awaitLease(ctx context.Context) error {
+// verdict it blocks until the SDK is shut down. If the worker's login is refused, it discards own, which may be nil.
+func (r *Runs) awaitLease(ctx context.Context, own *run) error {
 	sdk := r.sdk.Load()
 	for sdk.Err() == nil {
 		if isClosed(r.config.Verdict) {
@@ -357,6 +358,9 @@ func (r *Runs) awaitLease(ctx context.Context) error {
 		switch {
 		case err == nil:
 			return nil
+		case own != nil && signin.Refused(err):
+			r.discard(ctx, own, err)
+			return runfence.ErrEnded
 		case pgerr.Of(err) == pgerr.Fenced:
 			r.config.Trip(event.LeaseLost, event.Fault(err))
 		}

@@ -43,6 +43,7 @@ func (w *WaitTracer) Progress() *Progress { return w.progress }
 // TraceAcquireStart implements pgxpool.AcquireTracer.
 func (w *WaitTracer) TraceAcquireStart(ctx context.Context, _ *pgxpool.Pool, _ pgxpool.TraceAcquireStartData) context.Context {
 	w.progress.holdBeforeStep(ctx)
+	w.progress.holdStepInDoubt(ctx)
 	return ctx
 }
 

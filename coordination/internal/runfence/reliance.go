@@ -1,7 +1,6 @@
 package runfence
 
 import (
-	"slices"
 	"time"
 )
 
@@ -13,9 +12,11 @@ type reliance struct {
 	continued int64
 	// covered is when the run began, or sent its latest checkpoint. If that is still there, so are the writes before it.
 	covered time.Time
-	// wrote is when a step of the run last may have written. cutOff is when one of its statements lost its connection
-	// without a word from the server.
-	wrote, cutOff time.Time
+	// open has the steps that have begun and have no checkpoint yet, by their numbers.
+	open map[int]*openStep
+	// cutOff is when one of its statements lost its connection without a word from the server.
+	// firstCutOff is the first such time since covered that was followed by a change of the server.
+	cutOff, firstCutOff time.Time
 }
 
 // Recorded notes that the run relies on the checkpoint of a step. sent is when it sent the checkpoint, or zero if it has
@@ -25,22 +26,22 @@ func (r *Run) Recorded(step int, sent time.Time) {
 		return
 	}
 	r.mu.Lock()
-	defer r.mu.Unlock()
+	inDoubt := r.open[step].isInDoubt()
 	for len(r.steps) <= step/64 {
 		r.steps = append(r.steps, 0)
 	}
 	r.steps[step/64] |= 1 << (step % 64)
+	delete(r.open, step)
 	r.covered = later(r.covered, sent)
+	r.mu.Unlock()
+	if inDoubt { // the former server has answered, but the check came first
+		r.Discard()
+	}
 }
 
 // Continued notes that the run relies on a history that workflow.Continue has begun, for the given time. r may be nil.
 func (r *Run) Continued(times int64) {
 	r.note(func(time.Time) { r.continued = times })
-}
-
-// Wrote notes that a step of the run may just have written. r may be nil.
-func (r *Run) Wrote() {
-	r.note(func(now time.Time) { r.wrote = now })
 }
 
 func (r *Run) cut() {
@@ -70,17 +71,19 @@ type Account struct {
 	LastSteps, Checkpoints []int32
 	// Continued says for each entry how often the workflow's history has been replaced.
 	Continued []int64
-	// Discarded have been ended already, or must be, because the server may have lost a write of their current step.
+	// Discarded have been ended already, or must be, because a step that is in doubt has returned.
 	Discarded []string
-	// CutOff are those of Discarded that may have brought the server down.
+	// CutOff are those of Running and Discarded that may have brought the server down.
 	CutOff []string
+	// InDoubt counts the steps of Running that will be repeated when they have returned.
+	InDoubt int
 }
 
 // Account returns what the runs of the running workflows rely on, and which other runs have been ended. The server is
-// known to have everything that was committed before kept.
+// known to have everything that was committed before kept. It puts the steps in doubt that may have written since.
 func (f *Fence) Account(running []string, kept time.Time) (a Account) {
 	f.mu.Lock()
-	stray, runs := f.strayWrite, map[string]*Run{}
+	runs := map[string]*Run{}
 	for id, latest := range f.latest {
 		if run := latest.Value(); run.Ended() {
 			runs[id] = run
@@ -91,18 +94,44 @@ func (f *Fence) Account(running []string, kept time.Time) (a Account) {
 	}
 	f.mu.Unlock()
 	for id, run := range runs {
-		relied := reliance{covered: time.Now()} // a plain run that has not used the database yet
-		run.note(func(time.Time) { relied = run.reliance; relied.steps = slices.Clone(run.steps) })
-		switch certain := later(relied.covered, kept); {
-		case relied.cutOff.After(certain):
-			a.Discarded, a.CutOff = append(a.Discarded, id), append(a.CutOff, id)
-		case run.Ended(), later(relied.wrote, stray).After(certain):
-			a.Discarded = append(a.Discarded, id)
-		default:
-			a.add(id, relied)
+		if run == nil { // a plain run that has not used the database yet
+			a.add(id, reliance{})
+		} else {
+			a.examine(run, kept)
 		}
 	}
 	return a
+}
+
+// examine adds a run to the account.
+func (a *Account) examine(r *Run, kept time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	certain, used := later(r.covered, kept), later(r.usage.latest(), r.fence.withoutRun.latest())
+	cutOff, discard, inDoubt := r.cutOff.After(certain), r.Ended(), 0
+	for _, step := range r.open {
+		if used.After(later(certain, step.began)) {
+			step.inDoubt = true
+		}
+		if step.inDoubt {
+			discard = discard || step.returned
+			inDoubt++
+		}
+	}
+	if cutOff {
+		if !r.firstCutOff.After(r.covered) {
+			r.firstCutOff = r.cutOff
+		}
+		// A step that brings the server down at each try might never return.
+		discard = discard || r.cutOff.After(r.firstCutOff)
+		a.CutOff = append(a.CutOff, r.WorkflowID)
+	}
+	if discard {
+		a.Discarded = append(a.Discarded, r.WorkflowID)
+		return
+	}
+	a.InDoubt += inDoubt
+	a.add(r.WorkflowID, r.reliance)
 }
 
 // add lists a run that may continue. Its first entry may be an empty series.
@@ -116,11 +145,4 @@ func (a *Account) add(id string, r reliance) {
 			a.Continued, count = append(a.Continued, r.continued), 0
 		}
 	}
-}
-
-// WroteWithoutRun notes that a step may just have written with a context that belongs to no run. It could be the step of any run.
-func (f *Fence) WroteWithoutRun() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.strayWrite = time.Now()
 }

@@ -45,6 +45,9 @@ type Terminate func(ctx context.Context, sessions []Session) (left int, err erro
 
 // Fence knows the latest run of each workflow in this process. Create it with New.
 type Fence struct {
+	// Discarded is called after Run.Discard. It may be nil, and must not block.
+	Discarded func(workflowID string)
+
 	terminate Terminate
 	// closed ends the attempts to terminate sessions.
 	closed context.Context
@@ -54,8 +57,8 @@ type Fence struct {
 	// function has returned may still have a parallel step or another goroutine that writes.
 	mu     sync.Mutex
 	latest map[string]weak.Pointer[Run]
-	// strayWrite is when a step last may have written with a context that belongs to no run. mu guards it too.
-	strayWrite time.Time
+	// withoutRun has the uses that steps make with a context that belongs to no run. They count for every running step.
+	withoutRun usage
 	// barred maps the ID of each goroutine that may not write to the argument of Bar. barredCount is the number of those
 	// that can run, so that the ID need not be read while there are none.
 	barred      sync.Map
@@ -118,6 +121,7 @@ type Run struct {
 	earlierQuiet <-chan struct{}
 	// quiet is closed when the run has been ended, and neither it nor an earlier run has a session.
 	quiet chan struct{}
+	usage usage
 
 	// mu guards the fields below, and the change of ended.
 	mu       sync.Mutex

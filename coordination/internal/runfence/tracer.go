@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -99,7 +100,9 @@ func Done(conn *pgx.Conn) {
 
 // finish is Done for a statement with this context. If it was refused, the connection is closed: the
 // statement may have been meant to release a session lock or to undo a SET.
-func finish(ctx context.Context, conn *pgx.Conn) {
+func finish(ctx context.Context, conn *pgx.Conn, err error) {
+	endUse(conn, statementKey)
+	holderOf(conn).NoteCut(conn, err)
 	Done(conn)
 	if errors.Is(ctx.Err(), ErrEnded) {
 		_ = conn.Close(context.Background())
@@ -123,7 +126,7 @@ func (refused) Err() error { return ErrEnded }
 type Tracer struct {
 	// RunOf returns the run that a context belongs to, or nil.
 	RunOf func(ctx context.Context) *Run
-	// Writes is set for a pool of the application. The runs of that Fence then learn when their steps have written.
+	// Writes is set for a pool of the application. The runs of that Fence then learn when their steps may have written.
 	Writes *Fence
 }
 
@@ -148,6 +151,7 @@ func (t Tracer) TraceAcquireEnd(ctx context.Context, _ *pgxpool.Pool, data pgxpo
 	case !acquiredByDatabaseSQL():
 		data.Conn.PgConn().CustomData()[keptKey] = true
 	}
+	t.beginUse(data.Conn, acquisitionKey)
 }
 
 // acquiredByDatabaseSQL reports whether the caller of Acquire is pgx's driver for database/sql. That
@@ -164,35 +168,36 @@ func acquiredByDatabaseSQL() bool {
 
 // TraceRelease implements pgxpool.ReleaseTracer.
 func (t Tracer) TraceRelease(_ *pgxpool.Pool, data pgxpool.TraceReleaseData) {
-	t.released(data.Conn)
+	endUse(data.Conn, statementKey)
+	endUse(data.Conn, acquisitionKey)
 	delete(data.Conn.PgConn().CustomData(), keptKey)
 	Done(data.Conn)
 }
 
+// begin returns the context with which to send a statement. barred says that Fence.Bar forbids it.
+func (t Tracer) begin(ctx context.Context, conn *pgx.Conn, barred bool) context.Context {
+	ctx = Admit(ctx, conn, t.RunOf(ctx))
+	if barred {
+		return Refuse(ctx)
+	}
+	t.beginUse(conn, statementKey)
+	return ctx
+}
+
 // TraceQueryStart implements pgx.QueryTracer.
 func (t Tracer) TraceQueryStart(ctx context.Context, conn *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
-	ctx = Admit(ctx, conn, t.RunOf(ctx))
-	if t.Writes != nil {
-		ctx = t.begins(ctx, conn, effectOf(data.SQL), data.SQL)
-	}
-	return ctx
+	return t.begin(ctx, conn, t.Writes.refusesBarred(data.SQL))
 }
 
 // TraceQueryEnd implements pgx.QueryTracer.
 func (t Tracer) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, data pgx.TraceQueryEndData) {
-	t.ends(conn, data.Err)
-	finish(ctx, conn)
+	finish(ctx, conn, data.Err)
 }
 
 // TraceBatchStart implements pgx.BatchTracer.
 func (t Tracer) TraceBatchStart(ctx context.Context, conn *pgx.Conn, data pgx.TraceBatchStartData) context.Context {
-	ctx, effect, writing := Admit(ctx, conn, t.RunOf(ctx)), reads, []string(nil)
-	for _, q := range data.Batch.QueuedQueries {
-		if effectOf(q.SQL) != reads {
-			effect, writing = writes, append(writing, q.SQL)
-		}
-	}
-	return t.begins(ctx, conn, effect, writing...)
+	refused := func(q *pgx.QueuedQuery) bool { return t.Writes.refusesBarred(q.SQL) }
+	return t.begin(ctx, conn, t.Writes.Barred() && slices.ContainsFunc(data.Batch.QueuedQueries, refused))
 }
 
 // TraceBatchQuery implements pgx.BatchTracer.
@@ -200,17 +205,15 @@ func (Tracer) TraceBatchQuery(context.Context, *pgx.Conn, pgx.TraceBatchQueryDat
 
 // TraceBatchEnd implements pgx.BatchTracer.
 func (t Tracer) TraceBatchEnd(ctx context.Context, conn *pgx.Conn, data pgx.TraceBatchEndData) {
-	t.ends(conn, data.Err)
-	finish(ctx, conn)
+	finish(ctx, conn, data.Err)
 }
 
 // TraceCopyFromStart implements pgx.CopyFromTracer.
 func (t Tracer) TraceCopyFromStart(ctx context.Context, conn *pgx.Conn, _ pgx.TraceCopyFromStartData) context.Context {
-	return t.begins(Admit(ctx, conn, t.RunOf(ctx)), conn, writes, "copy")
+	return t.begin(ctx, conn, t.Writes.Barred())
 }
 
 // TraceCopyFromEnd implements pgx.CopyFromTracer.
 func (t Tracer) TraceCopyFromEnd(ctx context.Context, conn *pgx.Conn, data pgx.TraceCopyFromEndData) {
-	t.ends(conn, data.Err)
-	finish(ctx, conn)
+	finish(ctx, conn, data.Err)
 }

@@ -33,6 +33,10 @@ func CalledBySDK() bool {
 // It relies on the name of one function. If that changed, an outage could fail the workflow.
 func LooksUpTransaction() bool { return calledFrom("dbos.(*DataSource).checkCompletion") }
 
+// RecordsStep reports whether the SDK is about to write a checkpoint on this goroutine. It relies on the name of one
+// function. If that changed, a step that is repeated after a fail-over would not wait for its parallel steps.
+func RecordsStep() bool { return calledFrom(").RecordOperationResult") }
+
 // FunctionOf returns the name of the function of package dbos to which a stack frame belongs, such
 // as "Send". The frame has the form "function:line".
 //

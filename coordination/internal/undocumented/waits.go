@@ -2,6 +2,7 @@ package undocumented
 
 import (
 	"runtime"
+	"slices"
 	"strings"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
@@ -38,6 +39,8 @@ type Lookup struct {
 	Purpose Purpose
 	// Sequential is true on the goroutine of the workflow's function, unless the stack is too deep to tell.
 	Sequential bool
+	// Selects is true for dbos.Select, which runs no code of the application.
+	Selects bool
 }
 
 // CurrentLookup is CurrentPurpose with more detail. It also relies on the name of the function with which the SDK starts
@@ -56,6 +59,7 @@ func lookupOf(frames *runtime.Frames) Lookup {
 	n := len(names)
 	return Lookup{
 		Purpose:    purposeOf(names),
+		Selects:    slices.Contains(names, sdkPackage+"(*dbosContext).Select"),
 		Sequential: n >= 2 && names[n-1] == "runtime.goexit" && strings.HasPrefix(names[n-2], sdkPackage+"(*dbosContext).executeWorkflow."),
 	}
 }

@@ -98,7 +98,7 @@ begin
                        and not exists (select from workflow_coordination.allowed a where (a.login, a.object, a.privileges) = (l.kind, 'workflows', 'none'))
                     or l.kind = 'worker' and p.proname in ('register_executor', 'renew_executor', 'release_executor', 'check_lease',
                         'note_service', 'note_sdk_workflows', 'note_closures', 'await_turn', 'keep_turn', 'is_queue_full', 'note_phase', 'look_at_peers', 'recover_vanished',
-                        'rejoin_executor', 'check_runs', 'note_silence', 'quiet_sessions', 'hear_peers', 'expire_silent',
+                        'rejoin_executor', 'replace_restart_mark', 'check_runs', 'note_silence', 'quiet_sessions', 'hear_peers', 'expire_silent',
                         'lost_sessions', 'blocking_executors', 'end_sessions', 'verify_guards', 'install_journal_guards', 'guard_partitions', 'recovery_candidates', 'note_executor',
                         'recover_executor', 'remove_probe', 'return_set_aside', 'own_claims', 'return_claim', 'observe_queues', 'limit_queues',
                         'note_failure', 'note_slow_steps', 'note_waits', 'note_attempt_limits', 'wake_sleepers', 'next_due',

@@ -11,6 +11,7 @@
 --
 --   - p_cut_off had a statement under way whose connection broke without a word from the server, so they may have
 --     brought it down. That costs an attempt if p_crashed says that only a backend died, or if it is not the first time.
+--     Only then are they put back, and returned.
 --   - The other claims have no run any more, but the SDK may still be retrying to record an outcome whose
 --     checkpoints are gone. They are delayed by p_delay_ms, so that such an outcome meets no claim.
 --
@@ -35,7 +36,7 @@ begin
     perform workflow_coordination.judge_claims(left_over, '{}', 'stray', p_executor, p_max_attempts, p_claim_ceiling);
     update dbos.workflow_status w set status = 'DELAYED', delay_until_epoch_ms = floor(extract(epoch from clock_timestamp()) * 1000) + p_delay_ms
      where w.workflow_uuid = any (left_over) and w.status = 'ENQUEUED';
-    return array(
+    return blamed || array(
         select distinct r.id from unnest(p_running, p_lasts, p_counts, p_continued) r (id, last_step, checkpoints, continued)
          where r.checkpoints > (select count(*) from dbos.operation_outputs o where o.workflow_uuid = r.id and o.function_id between r.last_step - r.checkpoints + 1 and r.last_step)
             or r.continued > 0 and not exists (
@@ -47,15 +48,21 @@ begin
 end
 $$;
 
--- is_idle returns whether an executor is connected, and holds nothing that a takeover would free. That includes a claim
--- that it has not committed yet, because nothing limits an idle transaction on a pool that the application shares.
+-- is_idle returns whether an executor is connected, and holds nothing that a takeover would free. That includes an open
+-- transaction, which may hold locks or an uncommitted claim, because nothing limits one on a pool of the application.
+-- A read that has only just begun does not count. The server may hide the state of another login's session, but not its locks.
 create or replace function workflow_coordination.is_idle(p_executor uuid) returns boolean
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
+declare
+    admitted constant integer[] := array(select a.pid from workflow_coordination.admitted_sessions(p_executor) a);
 begin
     return not exists (select from workflow_coordination.own_claims(p_executor))
        and not exists (select from workflow_coordination.handover h where h.executor_id = p_executor)
        and not exists (select from pg_stat_get_activity(null) s join pg_locks l on l.pid = s.pid
-                        where s.application_name = 'kesita:' || p_executor and s.backend_xid is not null and l.relation = 'dbos.workflow_status'::regclass)
+                        where (s.application_name = 'kesita:' || p_executor or s.pid = any (admitted))
+                          and l.locktype = 'virtualxid'
+                          and (s.backend_xid is null and s.state = 'active'
+                               and s.xact_start > clock_timestamp() - interval '1 s') is not true)
        and workflow_coordination.is_connected(p_executor);
 end
 $$;

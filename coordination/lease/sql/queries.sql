@@ -1,9 +1,10 @@
 -- The statements with which a worker manages its lease and verifies the fence.
 
 -- name: register
--- The second result says whether the executor must have its sessions admitted. The last two identify the server, as in package admission.
+-- The second result says whether the executor must have its sessions admitted. The next two identify the server, as in package admission.
 select workflow_coordination.register_executor($1, $2, $3, $4, $5, $6, $7), (select a.adoption is not null from workflow_coordination.application a),
-       extract(epoch from pg_catalog.pg_postmaster_start_time())::text, coalesce(extract(epoch from pg_catalog.pg_stat_get_bgwriter_stat_reset_time())::text, '')
+       extract(epoch from pg_catalog.pg_postmaster_start_time())::text, coalesce(extract(epoch from pg_catalog.pg_stat_get_bgwriter_stat_reset_time())::text, ''),
+       (select m.new_mark from workflow_coordination.replace_restart_mark($1) m)
   from pg_catalog.set_config('kesita.admits_sessions', 'on', true) admits,
        pg_catalog.set_config('kesita.rejoins', case when $8 then 'patient' else 'on' end, true) rejoins
 
@@ -12,6 +13,9 @@ select workflow_coordination.renew_executor($1)
 
 -- name: rejoin
 select found_expiry, new_expiry from workflow_coordination.rejoin_executor($1, $2)
+
+-- name: replace_mark
+select found_mark, new_mark from workflow_coordination.replace_restart_mark($1)
 
 -- name: release
 select workflow_coordination.release_executor($1)

@@ -33,6 +33,43 @@ begin
 end
 $$;
 
+-- The proof that a restart has lost nothing. An executor places a new mark on each start of a server, before its
+-- other sessions write there. The server empties an unlogged table in every recovery, and does not replicate its rows.
+-- So the mark survives only if that very server has stopped cleanly, and has come back with the same files.
+create unlogged table if not exists workflow_coordination.restart_mark (
+    executor_id uuid primary key,
+    token uuid not null default gen_random_uuid()
+);
+
+-- restart_mark_of returns an executor's mark, or '' if it has none. A dump and a copy of a database keep the rows of an
+-- unlogged table, so the mark also names its transaction, its table and its database.
+create or replace function workflow_coordination.restart_mark_of(p_executor uuid) returns text
+language sql set search_path = pg_catalog, pg_temp as $$
+    select coalesce((
+        select concat_ws(' ', m.token, m.xmin, c.oid, d.oid)
+          from workflow_coordination.restart_mark m, pg_class c, pg_database d
+         where m.executor_id = p_executor and c.oid = m.tableoid and c.relpersistence = 'u'
+           and d.datname = current_database()), '')
+$$;
+
+-- replace_restart_mark gives an executor a new mark, and returns the one that it found and the new one. It also deletes
+-- the marks of executors that have ended. A caller that replaces another's mark can only destroy a proof.
+create or replace function workflow_coordination.replace_restart_mark(
+    p_executor uuid, out found_mark text, out new_mark text)
+language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+begin
+    found_mark := workflow_coordination.restart_mark_of(p_executor);
+    delete from workflow_coordination.restart_mark where executor_id = any (array(
+        select m.executor_id from workflow_coordination.restart_mark m
+         where not exists (select from workflow_coordination.executor e
+                            where e.executor_id = m.executor_id and e.state = 'active')
+           for update skip locked));
+    insert into workflow_coordination.restart_mark (executor_id) values (p_executor)
+    on conflict (executor_id) do update set token = excluded.token;
+    new_mark := workflow_coordination.restart_mark_of(p_executor);
+end
+$$;
+
 -- is_connected returns whether the server has a session with an executor's name.
 create or replace function workflow_coordination.is_connected(p_executor uuid) returns boolean
 language sql set search_path = pg_catalog, pg_temp as $$

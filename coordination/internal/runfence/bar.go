@@ -6,14 +6,11 @@ import (
 	"unicode"
 )
 
-// effect is what a statement may do to the database.
-type effect int
-
-const (
-	reads effect = iota
-	writes
-	commits
-)
+// refusesBarred reports whether Fence.Bar forbids the calling goroutine a statement. f may be nil.
+func (f *Fence) refusesBarred(sql string) bool {
+	strict := f.bar()
+	return strict != nil && mayWrite(sql) && (isClosed(strict) || evidentWrite.MatchString(sql))
+}
 
 const (
 	// openingWords begin the statements that need not write.
@@ -29,27 +26,27 @@ const (
 var evidentWrite = regexp.MustCompile(`(?is)\b((insert|merge)\s+into|delete\s+from|update(\s+[^\s;,]+){1,4}\s+set)\b|` +
 	`(^|;)(\s|--[^\n]*\n|/\*.*?\*/)*(truncate|copy|call|do|notify|create|alter|drop|refresh)\b`)
 
-// effectOf judges a statement of the application by its text, because the server does not say whether a SELECT has
+// mayWrite judges a statement of the application by its text, because the server does not say whether a SELECT has
 // written. It errs towards writes: the call of any function that it does not know counts as one, even inside a string.
-func effectOf(sql string) effect {
+func mayWrite(sql string) bool {
 	for sql = strings.TrimSpace(sql); strings.HasPrefix(sql, "--"); sql = strings.TrimSpace(sql) {
 		_, sql, _ = strings.Cut(sql, "\n")
 	}
 	word, rest := nextWord(sql)
 	switch {
 	case strings.Contains(strings.TrimRight(sql, ";"), ";"), strings.HasPrefix(sql, "/*"):
-		return writes
+		return true
 	case word == "commit" && !strings.Contains(rest, "'") || word == "end": // COMMIT PREPARED names another transaction
-		return commits
+		return false
 	case word != "" && !isAmong(openingWords, word):
-		return writes
+		return true
 	}
 	for ; word != ""; word, rest = nextWord(rest) {
 		if isAmong(writingWords, word) || strings.HasPrefix(strings.TrimLeft(rest, "\" \t\r\n"), "(") && !isAmong(harmlessCalls, word) {
-			return writes
+			return true
 		}
 	}
-	return reads
+	return false
 }
 
 func isAmong(words, word string) bool { return strings.Contains(words, " "+word+" ") }

@@ -1,0 +1,69 @@
+package coordination
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/kesita/platform/coordination/event"
+	"github.com/kesita/platform/coordination/internal/signin"
+	"github.com/kesita/platform/coordination/lease"
+	"github.com/kesita/platform/coordination/loop"
+	"github.com/kesita/platform/coordination/pgerr"
+)
+
+var errLoginRefused = fmt.Errorf("the worker cannot open new connections: %w", pgerr.ErrSignIn)
+
+// loginWatch deals with a login that is refused, as after a change of its password. The open connections still work,
+// so the lease stays valid, and no peer would take the work. While the refusal lasts, the worker is not ready and claims
+// nothing, and it discards each run at its next step. After Timing.Watchdog it exits, to start with new credentials.
+type loginWatch struct {
+	*loop.Loop
+	r *Runtime
+	// own is the login of Kesita's connections, and pools are those of the application's.
+	own, pools lease.Logins
+	// suspected is set when a connection was refused. since is when a trial first confirmed that, or nil.
+	suspected atomic.Bool
+	since     atomic.Pointer[time.Time]
+}
+
+func newLoginWatch(r *Runtime) *loginWatch {
+	w := &loginWatch{r: r}
+	w.Loop = loop.New(loop.Every(r.config.Timing.LeaseCheck), w.runOnce)
+	return w
+}
+
+// suspect asks for a trial of the logins.
+func (w *loginWatch) suspect() {
+	if !w.refused() && !w.suspected.Swap(true) {
+		w.Wake()
+	}
+}
+
+func (w *loginWatch) refused() bool { return w.since.Load() != nil }
+
+func (w *loginWatch) runOnce(ctx context.Context) {
+	if !w.suspected.Swap(false) && !w.refused() {
+		return
+	}
+	r, failures := w.r, slices.Concat(w.own.Try(ctx), w.pools.Try(ctx))
+	if len(failures) == 0 {
+		w.since.Store(nil)
+		return
+	}
+	i := slices.IndexFunc(failures, signin.IsRefusal)
+	if i < 0 { // an outage says nothing about the login
+		return
+	}
+	fault := event.Fault(failures[i])
+	r.watchdog.Excuse()
+	if w.since.CompareAndSwap(nil, new(time.Now())) {
+		r.log.Warn(ctx, event.Coordination, event.Authentication, fault)
+	}
+	if time.Since(*w.since.Load()) > r.config.Timing.Watchdog {
+		r.recordStop()
+		r.watchdog.Trip(event.Authentication, fault)
+	}
+}
