@@ -8,6 +8,9 @@
 // Each program also has two outages of the database. One is a switchover that loses nothing. In the other, the server restarts or is
 // read-only, either for two seconds or for longer than a lease.
 //
+// Restarts and switchovers happen under traffic: further workflows, whose steps retry or write many times, keep calling another
+// system. After a restart, they may make no call that plain DBOS would not. After a switchover, Kesita may repeat each running step once.
+//
 // # When events fire
 //
 // Events do not depend on the clock. Each round of a program starts workflows, and each of those runs until it reaches a stop: a step

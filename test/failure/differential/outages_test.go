@@ -22,6 +22,10 @@ func (w *world) started(server *postgres.Server, err error) *postgres.Server {
 
 // outage takes the database out of service, and returns when the processes have had time to come back.
 func (w *world) outage(event program.Event) {
+	var traffic []*caller
+	if event.Kind != program.ReadOnly {
+		traffic = w.startTraffic()
+	}
 	w.locked(func() {
 		w.add("", event.String())
 		for _, r := range w.replicas {
@@ -46,6 +50,7 @@ func (w *world) outage(event program.Event) {
 		w.awaitRenewals()
 	}
 	w.pause(time.Second) // runs that were discarded leave their stops
+	w.finishTraffic(traffic, event.Kind)
 }
 
 // restart keeps the server away for a time. It runs again behind the proxies at once, so that nothing else takes its port.

@@ -54,6 +54,8 @@ type world struct {
 	opened int
 	// reading has the workflows whose stream a client is reading.
 	reading map[string]bool
+	// callers has the workflows of the traffic by their IDs.
+	callers map[string]*caller
 }
 
 // replica is a place in which a process runs. Its connections pass through two proxies: resetting those of near resets the
@@ -74,7 +76,7 @@ type process struct {
 // newWorld returns an application that is running. Under Kesita it has run on plain DBOS before, and was then adopted.
 func newWorld(t *testing.T, p program.Program, kesita bool) *world {
 	t.Helper()
-	w := &world{t: t, history: newHistory(p), reading: map[string]bool{}}
+	w := &world{t: t, history: newHistory(p), reading: map[string]bool{}, callers: map[string]*caller{}}
 	w.changed, w.database = sync.NewCond(&w.mu), fixture.UnmigratedOn(t, w.started(postgres.Start(t.Context(), postgres.Options{})))
 	w.database.Exec(t, w.database.OwnerURL, schema)
 	url := postgres.OverTLS(w.database.OwnerURL)
@@ -241,6 +243,7 @@ func (w *world) handler(p *process) http.Handler {
 			_ = json.NewEncoder(response).Encode(w.answer(request.Context(), p, note))
 		}
 	})
+	mux.HandleFunc("/call", w.answerCall)
 	return mux
 }
 

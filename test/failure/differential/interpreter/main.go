@@ -1,4 +1,4 @@
-// Command interpreter is an ordinary DBOS application whose only workflow interprets its input. It runs under Kesita if the variable
+// Command interpreter is an ordinary DBOS application whose main workflow interprets its input. It runs under Kesita if the variable
 // KESITA is set, and uses nothing of Kesita but the two lines that an application changes.
 package main
 
@@ -71,6 +71,7 @@ func launch(a *application) (dbos.Context, error) {
 		return nil, err
 	}
 	dbos.RegisterWorkflow(sdk, a.interpret, dbos.WithWorkflowName(program.WorkflowName))
+	dbos.RegisterWorkflow(sdk, a.traffic, dbos.WithWorkflowName(program.TrafficName))
 	for _, q := range program.Queues() {
 		if a.queues[q.Name], err = dbos.RegisterQueue(sdk, q.Name, queueOptions(q)...); err != nil {
 			return nil, err

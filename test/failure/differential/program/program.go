@@ -21,7 +21,7 @@ type Round struct {
 	Events    []Event
 }
 
-// Workflow is the input of the worker's only workflow function, which interprets it.
+// Workflow is the input of the worker's main workflow function, which interprets it.
 type Workflow struct {
 	ID string
 	// Queue is empty for a workflow that is started with dbos.RunWorkflow.
