@@ -128,6 +128,7 @@ linters:
             - github.com/kesita/platform/coordination/sqlfile
             - github.com/kesita/platform/coordination/timing
             - github.com/kesita/platform/internal/dburl
+            - github.com/kesita/platform/internal/reviewed
             - github.com/kesita/platform/internal/startup
             - github.com/kesita/platform/internal/tracing
           deny: &higher
@@ -161,6 +162,7 @@ linters:
             - github.com/kesita/platform/coordination/workflow
             - github.com/kesita/platform/internal/dburl
             - github.com/kesita/platform/internal/prestop
+            - github.com/kesita/platform/internal/reviewed
             - github.com/kesita/platform/internal/startup
             - github.com/kesita/platform/internal/tracing
             - github.com/kesita/platform/internal/variables

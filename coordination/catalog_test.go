@@ -26,10 +26,13 @@ func TestLaterCatalog_AnAdoptedApplicationStartsWithAWarningAndCanGoBack(t *test
 	require.Equal(t, "charged", resultOf(t, a.launch(t, order).start(t, order, "one")))
 	require.Positive(t, a.log.count(event.Startup, event.CatalogUnreviewed))
 	require.NoError(t, dbos.Shutdown(a.sdk, time.Minute))
+	a.pool.Close()
+	o := harness.Watch(t, d)
+	o.Await(t, "0", `select count(*) from pg_stat_activity where application_name ~ $1`, a.id())
 
 	_, err := migrate.Undo(t.Context(), d.OwnerURL, migrate.Adoption{Application: fixture.Application})
 	require.NoError(t, err)
-	require.Equal(t, "true", harness.Watch(t, d).Text(t, `select to_regnamespace('workflow_coordination') is null`))
+	require.Equal(t, "true", o.Text(t, `select to_regnamespace('workflow_coordination') is null`))
 }
 
 // Before schema version 11, the installed SQL had a list of catalogs.

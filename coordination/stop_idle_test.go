@@ -15,6 +15,14 @@ import (
 	"github.com/kesita/platform/test/harness/fixture"
 )
 
+// outlasting returns a context that ends with the test, and not at a shutdown.
+func outlasting(t *testing.T, ctx dbos.Context) dbos.Context {
+	t.Helper()
+	ctx, cancel := dbos.WithCancel(dbos.WithoutCancel(ctx))
+	context.AfterFunc(t.Context(), cancel)
+	return ctx
+}
+
 func TestPlainShutdown_ReleasesTheLeaseIfWorkflowsOnlyWait(t *testing.T) {
 	t.Parallel()
 	for name, database := range map[string]func(*testing.T) *fixture.Database{
@@ -30,6 +38,9 @@ func TestPlainShutdown_ReleasesTheLeaseIfWorkflowsOnlyWait(t *testing.T) {
 				require.NoError(t, err)
 				var order dbos.Workflow[string, string]
 				order = func(ctx dbos.Context, id string) (string, error) {
+					if id == "detached" {
+						ctx = outlasting(t, ctx)
+					}
 					if id != "parent" {
 						return dbos.Recv[string](ctx, "go", time.Hour)
 					}
@@ -43,8 +54,7 @@ func TestPlainShutdown_ReleasesTheLeaseIfWorkflowsOnlyWait(t *testing.T) {
 			}
 			a, order := start()
 			a.start(t, order, "parent")
-			_, err := dbos.RunWorkflow(dbos.WithoutCancel(a.sdk), order, "", dbos.WithWorkflowID("detached"))
-			require.NoError(t, err)
+			a.start(t, order, "detached")
 			o.Await(t, "2", `select count(*) from dbos.operation_outputs where function_name = 'DBOS.sleep'`)
 			require.ErrorContains(t, dbos.Shutdown(a.sdk, time.Second), "workflows")
 			require.Equal(t, "released", o.Lease(t, a.id()))
@@ -83,7 +93,7 @@ func TestShutdown_ReleasesTheLeaseIfAWorkflowOfOurAPIOnlyWaits(t *testing.T) {
 	o := harness.Watch(t, d)
 	w := launch(t, config(d), func(r *worker) {
 		workflow.Register(r, "shop.order", func(ctx workflow.Context, _ harness.Order) (string, error) {
-			return dbos.Recv[string](dbos.WithoutCancel(ctx), "go", time.Hour)
+			return dbos.Recv[string](outlasting(t, ctx), "go", time.Hour)
 		})
 	})
 	harness.Submit(t, d, orders, "shop.order", "one")

@@ -1,0 +1,24 @@
+package closures
+
+import (
+	"reflect"
+	"runtime"
+	"testing"
+
+	"github.com/dbos-inc/dbos-transact-golang/dbos"
+	"github.com/stretchr/testify/require"
+)
+
+// A dependency may have helpers that run anonymous steps, and no workflow.
+func TestStepCallers_FindsEachFunctionThatRunsAStep(t *testing.T) {
+	t.Parallel()
+	var names []string
+	for _, helper := range []func(dbos.Context){
+		func(ctx dbos.Context) { _, _ = dbos.RunAsStep[int](ctx, nil) },
+		func(ctx dbos.Context) { _, _ = dbos.Go[string](ctx, nil) },
+		func(ctx dbos.Context) { _, _ = dbos.RunAsTransaction[bool](ctx, nil, nil) },
+	} {
+		names = append(names, runtime.FuncForPC(reflect.ValueOf(helper).Pointer()).Name())
+	}
+	require.ElementsMatch(t, names, running().stepCallers())
+}
