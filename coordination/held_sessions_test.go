@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/coordination"
+	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/postgres"
@@ -52,7 +53,7 @@ func TestHeldSessions_DoNotStayInAPool(t *testing.T) { //nolint:paralleltest // 
 	b.network.Lead(address(standby))
 	a.pool.Reset()
 	_, err = early.BeginTx(t.Context(), pgx.TxOptions{AccessMode: pgx.ReadWrite})
-	assert.ErrorContains(t, err, "KF010", "an outage, which fails no step")
+	assert.True(t, pgerr.Disconnected(err), "an outage, which fails no step: %v", err)
 	requireStandby(true)
 	b.network.Lead(address(b.server))
 	requireStandby(false)

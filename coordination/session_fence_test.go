@@ -336,20 +336,19 @@ func TestSessionFence_ASessionOnAStandbyReadsAndNeverWritesWithoutAnAdmission(t 
 	h := hold(t, d.WorkerURL)
 	standby := started(t, func() (*postgres.Server, error) { return primary.Standby(t.Context(), "next", postgres.Options{}) })
 	d.Follow(standby)
-	idle, inTransaction := h.Session(t, d.OwnerURL), h.Session(t, d.OwnerURL)
+	idle, inTransaction, insistent := h.Session(t, d.OwnerURL), h.Session(t, d.OwnerURL), h.Session(t, d.OwnerURL)
 	for _, read := range []string{`table note`, `reset all`, `begin`, `table note`} {
 		_, err := inTransaction.Exec(t.Context(), read)
 		require.NoError(t, err, read)
 	}
-	require.ErrorContains(t, writeNote(t.Context(), idle), "25006")
+	require.ErrorContains(t, writeNote(t.Context(), h.Session(t, d.OwnerURL)), "25006")
 
 	require.NoError(t, standby.Promote(t.Context()))
 	require.ErrorContains(t, writeNote(t.Context(), inTransaction), "KF010")
-	_, err := idle.Exec(t.Context(), `begin read write`)
+	_, err := insistent.Exec(t.Context(), `begin read write`)
 	require.NoError(t, err)
-	require.ErrorContains(t, writeNote(t.Context(), idle), "KF010", "the lease was granted before the promotion")
-	_, err = idle.Exec(t.Context(), `rollback`)
-	require.NoError(t, err)
+	require.ErrorContains(t, writeNote(t.Context(), insistent), "KF010", "the lease was granted before the promotion")
+	require.True(t, insistent.IsClosed(), "no pool may keep it")
 
 	// This lease is never renewed, so the test moves it to the new server.
 	d.Exec(t, d.OwnerURL, `update workflow_coordination.executor set timeline = workflow_coordination.timeline()`)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/kesita/platform/coordination/internal/admission"
 	"github.com/kesita/platform/coordination/internal/signin"
 	"github.com/kesita/platform/coordination/pgerr"
 )
@@ -16,7 +15,7 @@ import (
 const (
 	diskFull           = "53100"
 	tooManyConnections = "53300"
-	mustRejoin         = admission.MustRejoin
+	mustRejoin         = "KF010"
 )
 
 // trial is one attempt to confirm an outage. outage and ended are set before done is closed.

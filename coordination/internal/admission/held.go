@@ -17,8 +17,7 @@ import (
 // A session that is held read-only serves one use. In a pool it would fail writes long after the outage, if it leads to
 // a standby. And it would occupy a connection of the server, which the renewal that it waits for may need.
 
-// MustRejoin is the SQLSTATE of a write that is refused because the lease has not been moved to its server.
-const MustRejoin = "KF010"
+const readOnly = "25006"
 
 // Keeper is the tracer that each of the executor's pools needs.
 type Keeper struct{ startup.Keeper }
@@ -52,23 +51,26 @@ func IsStale(conn *pgconn.PgConn) bool {
 }
 
 // explain turns the server's refusal of a write after a release into the fence's error. In a session that is held,
-// that refusal becomes an outage, which no trial of another connection could confirm.
+// that refusal ends the session and becomes an outage, which no trial of another connection could confirm.
 func explain(conn *pgconn.PgConn, err error) {
-	const leaseEnded = "KF002"
+	const leaseEnded, mustRejoin = "KF002", "KF010"
 	s, attached := conn.CustomData()[sessionKey].(*session)
 	switch e, refused := errors.AsType[*pgconn.PgError](err); {
 	case !refused || !attached || !refusesWrite(conn, e):
 	case s.isReleased():
 		e.Code, e.Message = leaseEnded, fmt.Sprintf("write refused: lease of executor %s was released", s.gate.executor)
 	case s.held:
-		e.Code = MustRejoin
+		e.Code = mustRejoin
+		if conn.ParameterStatus("in_hot_standby") == "on" { // the application may look for this code
+			e.Code, e.SeverityUnlocalized = readOnly, "FATAL"
+		}
 		closeHeld(conn) // database/sql does not say when it takes a connection back
 	}
 }
 
 // refusesWrite also recognises a standby's answer to BEGIN READ WRITE, which it takes for an unsupported setting.
 func refusesWrite(conn *pgconn.PgConn, e *pgconn.PgError) bool {
-	const readOnly, unsupported = "25006", "0A000"
+	const unsupported = "0A000"
 	return e.Code == readOnly ||
 		e.Code == unsupported && strings.HasSuffix(e.Routine, "_check_hook") && conn.ParameterStatus("in_hot_standby") == "on"
 }

@@ -202,7 +202,7 @@ func (j Journal) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, q pgx.TraceQ
 	if next, found := ctx.Value(sequelKey{}).(sequel); found && q.Err == nil {
 		next(q.CommandTag.RowsAffected())
 	}
-	if e, refused := errors.AsType[*pgconn.PgError](q.Err); refused && e.Code == admission.MustRejoin {
+	if e, refused := errors.AsType[*pgconn.PgError](q.Err); refused && admission.IsHeld(conn.PgConn()) && pgerr.Of(e) == pgerr.Outage {
 		undocumented.MakeRetryable(e) // on a pool that the application shares; see lease.Identity.JournalConfig
 	}
 	j.noteError(ctx, q.Err)
