@@ -15,8 +15,7 @@ import (
 )
 
 // The connection is opened before any lease, so it has none of the hooks of a fenced one.
-func TestEarlyPool_AConnectionWhoseWriteWasInterruptedReleasesItsLocks(t *testing.T) {
-	t.Parallel()
+func TestEarlyPool_AConnectionWhoseWriteWasInterruptedReleasesItsLocks(t *testing.T) { //nolint:paralleltest // it has an early pool
 	const lock = `select pg_advisory_xact_lock(1)`
 	for name, interrupted := range map[string]func(context.Context, *pgconn.PgConn) error{
 		"a statement": func(ctx context.Context, conn *pgconn.PgConn) error { return conn.Exec(ctx, lock).Close() },
@@ -27,7 +26,6 @@ func TestEarlyPool_AConnectionWhoseWriteWasInterruptedReleasesItsLocks(t *testin
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			pool, err := coordination.NewEarlyPool(t.Context(), postgres.OverTLS(fixture.Copy(t).WorkerURL))
 			require.NoError(t, err)
 			defer pool.Close()

@@ -348,7 +348,7 @@ func TestSessionFence_ASessionOnAStandbyReadsAndNeverWritesWithoutAnAdmission(t 
 	_, err := insistent.Exec(t.Context(), `begin read write`)
 	require.NoError(t, err)
 	require.ErrorContains(t, writeNote(t.Context(), insistent), "KF010", "the lease was granted before the promotion")
-	require.True(t, insistent.IsClosed(), "no pool may keep it")
+	require.True(t, insistent.Conn().IsClosed(), "no pool may keep it")
 
 	// This lease is never renewed, so the test moves it to the new server.
 	d.Exec(t, d.OwnerURL, `update workflow_coordination.executor set timeline = workflow_coordination.timeline()`)

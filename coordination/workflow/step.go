@@ -66,6 +66,8 @@ type step struct {
 	fenced bool
 	// away is set once an outage of the database has used up some of the budget.
 	away bool
+	// refused is set if the last try failed because the worker's login was refused.
+	refused bool
 	// stopsOnCancel is set by StopOnCancel.
 	stopsOnCancel bool
 	// tried is the part of the step's state that outlives a run. Its Spent is that of earlier runs,
@@ -235,7 +237,8 @@ func execute[R any](ctx context.Context, s *step, fn func(context.Context) (R, e
 		case pgerr.Of(err) == pgerr.Fenced:
 			return none, s.host.endProcess(ctx, event.FenceRefused, err, s.attrs(err)...)
 		case s.host.isTemporary(ctx, err):
-			s.away = s.away || pgerr.Of(err) == pgerr.Outage || signin.Refused(err)
+			s.refused = signin.Refused(err)
+			s.away = s.away || s.refused || pgerr.Of(err) == pgerr.Outage
 		case !s.calls.retryable(err):
 			return out, err
 		default:
@@ -259,7 +262,7 @@ func execute[R any](ctx context.Context, s *step, fn func(context.Context) (R, e
 // unreachable, it keeps asking until the lease is confirmed or lost, or the budget is used up. It gives up at
 // once if the worker's login is refused, so that a peer can run the step.
 func (s *step) awaitLease(ctx, limited context.Context) error {
-	if s.fenced && !s.away {
+	if s.fenced && !s.refused {
 		return nil
 	}
 	for logged := false; ; logged = true {
