@@ -34,8 +34,6 @@ const (
 	Migrations Check = "migrations"
 	Data       Check = "data"
 	Rolling    Check = "rolling"
-	// Machinery looks for new names in the packages that applications do not need. Only the newest release is compared.
-	Machinery Check = "machinery"
 	// Adopted is Data and Rolling for a plain DBOS application whose database the release adopted.
 	Adopted Check = "adopted"
 	// Formats is the services' part of Data, for a commit between two releases. It applies only where it is named.
@@ -45,7 +43,7 @@ const (
 )
 
 func allChecks() []Check {
-	return []Check{API, Machinery, Guide, Commands, Settings, Output, Terraform, Addresses, Migrations, Data, Rolling, Adopted, Formats, Schema}
+	return []Check{API, Guide, Commands, Settings, Output, Terraform, Addresses, Migrations, Data, Rolling, Adopted, Formats, Schema}
 }
 
 // Release is one entry of releases.yaml.

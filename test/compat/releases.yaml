@@ -4,7 +4,7 @@
 # checks:   the checks that apply. Without this key, all do, except formats and schema.
 # except:   checks of something that the release did not have yet.
 # nightly:  slow checks that add little to those of a newer release. Only `make compat FORMATS=1`, a part of `make check`, runs them.
-# accepted: by check, differences that break no user and new names of machinery, each with the reason. The key is the line that the check reports.
+# accepted: by check, differences that break no user, each with the reason. The key is the line that the check reports.
 
 - commit: 56eface97c5873ee90aa786ed8aee8ecc073a798
 

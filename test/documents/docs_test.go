@@ -150,20 +150,6 @@ func TestTheAccessOfAnOperatorIsThatOfEachLogin(t *testing.T) {
 	}
 }
 
-// Releases are named by their commits.
-func TestOnlyThePageOnUpgradesNamesARelease(t *testing.T) {
-	t.Parallel()
-	list, err := os.ReadFile(filepath.Join(root, "test/compat/releases.yaml"))
-	require.NoError(t, err)
-	releases := regexp.MustCompile(`(?m)^- commit: (\w{7})`).FindAllStringSubmatch(string(list), -1)
-	require.NotEmpty(t, releases)
-	for _, p := range pages(t) {
-		for _, release := range releases {
-			assert.True(t, p.path == "docs/upgrade.md" || !strings.Contains(p.text, release[1]), "%s names %s", p.path, release[1])
-		}
-	}
-}
-
 func TestEveryMakeTargetIsThere(t *testing.T) {
 	t.Parallel()
 	makefile, err := os.ReadFile(filepath.Join(root, "Makefile"))

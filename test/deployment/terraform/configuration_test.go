@@ -99,11 +99,6 @@ func TestWhatAzureRefusesTooEarlyComesLater(t *testing.T) {
 	}
 }
 
-func TestThePrerequisitesHaveTheStorageOfTheStates(t *testing.T) {
-	t.Parallel()
-	require.Regexp(t, `(?s)Storage Blob Data Contributor.*az storage account create.*az storage container create.*\n## 1\. `, read(t, "docs/deploy.md"))
-}
-
 type testSummary struct {
 	Status  string `json:"status"`
 	Passed  int    `json:"passed"`

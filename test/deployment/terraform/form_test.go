@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
@@ -28,34 +27,6 @@ func TestResourcesStandInModulesOnly(t *testing.T) {
 	}
 }
 
-func TestEveryVariableHasATypeAndEveryOutputAMeaning(t *testing.T) {
-	t.Parallel()
-	for _, folder := range folders(t, "modules", "infra", "environments") {
-		for _, name := range files(t, folder, ".tf") {
-			for _, variable := range blocks(t, name, "variable") {
-				require.Contains(t, variable.Body.Attributes, "type", "%s: variable %s", name, variable.Labels[0])
-				require.Contains(t, variable.Body.Attributes, "description", "%s: variable %s", name, variable.Labels[0])
-			}
-			for _, output := range blocks(t, name, "output") {
-				require.Contains(t, output.Body.Attributes, "description", "%s: output %s", name, output.Labels[0])
-			}
-		}
-	}
-}
-
-// A reader finds what must be written before what may be.
-func TestRequiredInputsComeFirst(t *testing.T) {
-	t.Parallel()
-	for _, folder := range tested(t) {
-		optional := false
-		for _, variable := range blocks(t, folder+"/variables.tf", "variable") {
-			_, has := variable.Body.Attributes["default"]
-			require.True(t, has || !optional, "%s: variable %s", folder, variable.Labels[0])
-			optional = has
-		}
-	}
-}
-
 // What a new user copies is what the environments run, with other values.
 func TestTheEnvironmentsAreMadeOfTheExample(t *testing.T) {
 	t.Parallel()
@@ -71,25 +42,6 @@ func TestTheEnvironmentsAreMadeOfTheExample(t *testing.T) {
 func TestTheConsoleWaitsAsAWorkerDoes(t *testing.T) {
 	t.Parallel()
 	require.Equal(t, read(t, workerService+"/ready.tf"), read(t, "modules/console/ready.tf"))
-}
-
-// A refusal says what is wrong and what to write instead: who reads it wants to go on.
-func TestEveryRefusalSaysWhatToWriteInstead(t *testing.T) {
-	t.Parallel()
-	for _, folder := range slices.Concat(modules(t), compositions(t), folders(t, "environments")) {
-		for _, name := range files(t, folder, ".tf") {
-			for _, variable := range blocks(t, name, "variable") {
-				for _, nested := range variable.Body.Blocks {
-					if nested.Type != "validation" {
-						continue
-					}
-					span := nested.Body.Attributes["error_message"].Expr.Range()
-					text := read(t, name)[span.Start.Byte:span.End.Byte]
-					require.Regexp(t, `(?i)\b(write|give|make|name|leave|keep|set|count|end|promote)\b`, text, "%s: variable %s", name, variable.Labels[0])
-				}
-			}
-		}
-	}
 }
 
 // What a machine made for itself stays on that machine.

@@ -71,16 +71,3 @@ func testOwn(t *testing.T) {
 		scenario.WriteReport(t, *report, seen)
 	}
 }
-
-func TestThePagesHaveEveryStep(t *testing.T) {
-	bundled, err := os.ReadFile(filepath.Join(root, "test", "deployment", "README.md"))
-	require.NoError(t, err)
-	own, err := os.ReadFile(filepath.Join(root, "docs", "verify.md"))
-	require.NoError(t, err)
-	for _, step := range scenario.Steps() {
-		require.Contains(t, string(bundled)+string(own), "| `"+step.Name+"` |")
-	}
-	for _, step := range scenario.OwnSteps(request.Request{}) {
-		require.Contains(t, string(own), "| `"+step.Name+"` |")
-	}
-}

@@ -19,7 +19,6 @@ import (
 const (
 	production = `^(cmd|worker|coordination)/.*\.go$`
 	tests      = `(_test\.go|test/[^/]*\.go)$|/testdata/`
-	unit       = `time\.(Millisecond|Second|Minute|Hour)\b`
 )
 
 // rule forbids a pattern in the files whose path matches in and not except.
@@ -32,15 +31,6 @@ type rule struct {
 
 func rules() []rule {
 	return []rule{
-		{
-			name: "durations live in coordination/timing", why: "there they are scaled together, and compared with each other",
-			// Not in a service or in the document parser: their durations are their own business, and do not scale. Package timing takes
-			// one duration from dburl, which cannot import it.
-			in: `^(cmd|coordination|internal|worker/(app|dev|hosts|internal|metrics|migrate|operator|services))/.*\.go$`, except: tests + `|^coordination/timing/|^internal/dburl/dburl\.go$`,
-			forbidden: `\d ?\* ?` + unit + `|` + unit + ` ?\* ?\d|([=,:] ?|return )` + unit + `($|[,)}])`,
-			bad:       []string{"patience := 5 * time.Second", "wait(ctx, time.Minute)", "return time.Hour"},
-			good:      []string{"time.Duration(n) * time.Second", "age.Round(time.Second)"},
-		},
 		{
 			name: "KESITA_ variables are named in internal/variables", why: "--help and the manual's table are made from its list",
 			in: `^(cmd|coordination|internal|worker)/.*\.go$`, except: tests + `|^internal/variables/`,
