@@ -58,7 +58,7 @@ func serverSettings() map[string]string {
 // newSite starts a server in dir, migrates or adopts a database on it and puts the audit on.
 func newSite(ctx context.Context, dir string, adopted bool) (*site, error) {
 	login := func(kind string) migrate.Login { return migrate.Login{Name: "load_" + kind, Password: leak.Secret()} }
-	s := &site{dir: dir, adopted: adopted, stopPooler: func() {}}
+	s := &site{dir: dir, adopted: adopted}
 	var err error
 	if s.server, err = postgres.Start(ctx, postgres.Options{Dir: s.folder(), Settings: serverSettings()}); err != nil {
 		return nil, err
@@ -180,7 +180,9 @@ func (s *site) close(ctx context.Context) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.stopPooler()
+	if s.stopPooler != nil {
+		s.stopPooler()
+	}
 	for _, p := range slices.Concat(s.ways, s.pooledWays) {
 		p.Close()
 	}

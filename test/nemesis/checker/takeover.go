@@ -62,7 +62,7 @@ func (h *history) checkTakeovers() {
 		if end.New.State != "revoked" || end.New.Vanished != "" {
 			continue
 		}
-		expired := h.validUntil(executor, end.Commit)
+		expired := h.lastExpiry(executor, end.Commit)
 		late := span{expired, end.Commit}
 		if late.until <= late.from {
 			if end.New.Timeline == end.Server { // else it was the lease of an earlier server
@@ -90,6 +90,18 @@ func (h *history) checkTakeovers() {
 			h.violate(RuleTakeover, executor, "expired and was never revoked", last)
 		}
 	}
+}
+
+// lastExpiry is validUntil, unless the executor has shortened its lease, as it does when it stops and cannot release it. A lease that a
+// peer has shortened keeps its length here, so that the peer cannot excuse its own revocation.
+func (h *history) lastExpiry(executor string, at int64) int64 {
+	until := h.validUntil(executor, at)
+	for _, r := range h.renewed[executor] {
+		if byPeer := r.Executor != "" && r.Executor != executor; r.Commit <= at && !byPeer {
+			until = r.New.Expires
+		}
+	}
+	return until
 }
 
 // checkEarly: before an early takeover the process had ended or begun to stop, had been frozen for long, or a fault had hit its connections.

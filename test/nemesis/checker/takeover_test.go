@@ -24,3 +24,25 @@ func TestAFaultExcusesATakeoverForAsLongAsItHinders(t *testing.T) {
 		require.Equal(t, 1, report.Revocations)
 	}
 }
+
+// A stopping worker whose row is locked cannot release its lease, and lets it expire at once instead.
+func TestALeaseThatItsWorkerShortenedEndsAtItsNewExpiry(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		expires int64
+		by      string
+		broken  []string
+	}{
+		"ARevocationAfterTheNewExpiry":  {11, "A", nil},
+		"ARevocationBeforeTheNewExpiry": {12, "A", []string{RuleAlive}},
+		"APeerMayNotShortenIt":          {11, "B", []string{RuleAlive}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := good()
+			s.write(4, "renew A", "A", "executor", "A", active(11), active(14))
+			s.write(11, "shorten A", c.by, "executor", "A", active(14), active(c.expires))
+			require.Equal(t, c.broken, violated(s))
+		})
+	}
+}
