@@ -1,6 +1,6 @@
-// Package suite_test is the coordination suite: seven tests of real worker processes that are killed, frozen and poisoned, on a
-// PostgreSQL of their own. `make test` runs them with the early takeover off, so that the lease decides, which is the
-// backstop. `make early` runs them with the workers' default.
+// Package suite_test is the coordination suite: real worker processes are killed, frozen and poisoned, on a PostgreSQL of their own.
+// The tests in defaults_test.go use the shipped defaults. The others switch the drain and the early takeover off, so that the lease
+// decides, which is the backstop. `make early` repeats them with the early takeover.
 package suite_test
 
 import (
