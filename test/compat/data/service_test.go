@@ -1,3 +1,5 @@
+//go:build integration
+
 package data_test
 
 import (
@@ -27,8 +29,8 @@ type shop struct {
 	t            *testing.T
 	release      compat.Tree
 	old, current string
-	// versioned says that the release has what testdata/versioned uses.
-	versioned bool
+	// versioned and waiting say that the release has what those folders of testdata use.
+	versioned, waiting bool
 	// steps are the rows that each workflow writes between its first and its last step.
 	steps map[string]string
 }
@@ -55,6 +57,10 @@ func newShop(t *testing.T, r compat.Release, workspace string) shop {
 	if s.versioned = has(t, r, "coordination/workflow/schedule_name.go"); s.versioned {
 		maps.Copy(s.steps, map[string]string{"misfit": "send", "fork": "last"}) // the fork writes a last row of its own
 		maps.Copy(files, compat.ReadFiles(t, "testdata/versioned"))
+	}
+	if s.waiting = has(t, r, "coordination/workflow/children.go"); s.waiting {
+		maps.Copy(s.steps, map[string]string{"gather": "", "await-all": "", "await-first": "", "close": "", "pause": ""})
+		maps.Copy(files, compat.ReadFiles(t, "testdata/waiting"))
 	}
 	s.old = r.Tree(t).Workspace(t, workspace, files).Program(t, shopService)
 	s.current = compat.Checkout(t).Workspace(t, workspace+"-"+r.Name(), files).Program(t, shopService)
@@ -88,6 +94,12 @@ func (s shop) begin(tree compat.Tree, program string) {
 			s.Await("true", shopService, `select (count(*) > 1)::text from dbos.operation_outputs where workflow_uuid = $1`, name)
 		case "receive":
 			s.Await("DELAYED", shopService, `select status from dbos.workflow_status where workflow_uuid = $1`, name)
+		case "pause":
+			s.Await("true", shopService, `select (tries is not null)::text from workflow_coordination.wait where workflow_id = $1`, name)
+		case "await-all", "await-first":
+			s.Await("DELAYED", shopService, `select status from dbos.workflow_status where workflow_uuid = $1`, name+"/slow")
+			s.Await(name, shopService, `select case when all_of is null then 'await-first' else 'await-all' end
+				from workflow_coordination.wait where workflow_id = $1`, name)
 		case "misfit":
 			s.Await("DELAYED", shopService, `select status from dbos.workflow_status where workflow_uuid = $1`, name)
 			s.api(program, "send", "payment", name)
@@ -101,6 +113,9 @@ func (s shop) begin(tree compat.Tree, program string) {
 		s.Await("PENDING", shopService, `select status from dbos.workflow_status where workflow_uuid like 'shelves@%'`)
 	}
 	worker.Kill()
+	if s.waiting {
+		s.api(program, "delay", "weigh", "replaceable")
+	}
 	if s.versioned {
 		require.NoError(s.t, installation.Run(s.t, tree.Tool(s.t), []string{"OPERATOR_DATABASE_URL=" + s.LoginURL(shopService, "owner")},
 			"workflows", "fork", "--yes", "--force", "--step", "receive memo", "--id", "forked", "fork").Err())
@@ -126,6 +141,13 @@ func (s shop) finish(program string) {
 	if s.steps["receive"] != "" {
 		s.api(s.old, "send", "payment", "receive")
 	}
+	if s.waiting {
+		s.api(s.old, "send", "payment", "await-all/slow")
+		s.api(s.old, "send", "payment", "await-first/slow")
+		s.api(program, "replace", "weigh", "replacement")
+		late := installation.Run(s.t, program, []string{"DATABASE_URL=" + s.LoginURL(shopService, "api")}, "send", "payment", "close")
+		require.ErrorContains(s.t, late.Err(), "the workflow has ended", "the topic stays closed")
+	}
 	start := func() { s.StartWorker(shopService, program, "QUEUE_CONCURRENCY=16").AwaitReady() }
 	if s.versioned {
 		s.finishVersioned(start)
@@ -133,6 +155,9 @@ func (s shop) finish(program string) {
 		start()
 	}
 	require.NoError(s.t, s.Finish(shopService, "afterwards"))
+	if s.waiting {
+		require.NoError(s.t, s.Finish(shopService, "replaceable"))
+	}
 	for _, name := range slices.Sorted(maps.Keys(s.steps)) {
 		require.NoError(s.t, s.Finish(shopService, name))
 		require.ElementsMatch(s.t, strings.Fields("submit first last "+s.steps[name]),

@@ -44,6 +44,9 @@ func registerMore(around func(name, want string, do func(workflow.Context, strin
 	})
 }
 
+// The folder waiting adds further ways to submit.
+var actions = map[string]func(context.Context, *workflow.Client, pgx.Tx, workflow.Request) error{}
+
 func request(ctx context.Context, url string, tx pgx.Tx, action, name, id string) error {
 	target := version
 	if action == "follow" {
@@ -56,5 +59,9 @@ func request(ctx context.Context, url string, tx pgx.Tx, action, name, id string
 	if action == "send" {
 		return client.Send(ctx, tx, id, name, "paid")
 	}
-	return client.Submit(ctx, tx, workflow.Request{Queue: queue, Workflow: name, ID: id, Input: id})
+	r := workflow.Request{Queue: queue, Workflow: name, ID: id, Input: id}
+	if submit := actions[action]; submit != nil {
+		return submit(ctx, client, tx, r)
+	}
+	return client.Submit(ctx, tx, r)
 }
