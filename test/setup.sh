@@ -49,18 +49,40 @@ if [ "${#missing[@]}" -gt 0 ]; then
 		exit 1
 	}
 fi
-command -v terraform >/dev/null || {
-	echo "setup: install Terraform 1.11 or newer: developer.hashicorp.com/terraform/install" >&2
-	exit 1
+
+# The other programs go to the user's cache, where the Makefile and package test/deployment/kubernetes/tools find them.
+tools=${KESITA_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/kesita/tools}
+mkdir -p "$tools"
+conda=$(command -v micromamba || command -v mamba || command -v conda || true)
+
+# from_conda installs packages of conda-forge into the folder $1 of the cache, unless they are there. It returns 1 on a machine that has
+# no client for conda-forge, and ends the script if the installation fails.
+from_conda() {
+	local folder=$tools/$1
+	shift
+	[ ! -e "$folder/complete" ] || return 0
+	[ -n "$conda" ] || return 1
+	echo "setup: installing $* into $folder"
+	rm -rf "$folder"
+	"$conda" create --quiet --yes --prefix "$folder" --override-channels --channel conda-forge "$@" </dev/null >/dev/null || exit
+	touch "$folder/complete"
 }
 
-# The programs of `make kubernetes` and promtool go to the user's cache, where package test/deployment/kubernetes/tools finds them.
-tools=${KESITA_TOOLS:-${XDG_CACHE_HOME:-$HOME/.cache}/kesita/tools}
+command -v terraform >/dev/null || from_conda terraform terraform=1.11 || {
+	echo "setup: install Terraform 1.11 or newer (developer.hashicorp.com/terraform/install), or micromamba, which then fetches it" >&2
+	exit 1
+}
+# `make modules` installs the provider for Kubernetes itself. Change this version and that in test/deployment/terraform together.
+azurerm=4.74.0
+if [ "${1:-}" != kubernetes ]; then
+	from_conda "azurerm-$azurerm" "terraform-provider-azurerm=$azurerm" --no-deps ||
+		echo "setup: micromamba is not installed, so Terraform will ask its registry for azurerm"
+fi
+
 [ "$(uname -s)" = Linux ] || {
 	echo "setup: put promtool, prometheus, alertmanager and kubectl on the PATH"
 	exit 0
 }
-mkdir -p "$tools"
 
 # These packages are unpacked and not installed, because installing them would start servers that listen on the network.
 if ! command -v apt-get >/dev/null; then
@@ -82,15 +104,7 @@ fi
 
 # Debian has no Kubernetes servers, so they come from conda-forge. Change the version here and in the package tools together.
 kubernetes=1.34.3
-if [ ! -e "$tools/kubernetes-$kubernetes/complete" ]; then
-	conda=$(command -v micromamba || command -v mamba || command -v conda) || {
-		echo "setup: install micromamba, which fetches Kubernetes $kubernetes from conda-forge, and run make setup again." >&2
-		echo "setup: until then, make kubernetes can only use a cluster that you name (test/deployment/README.md)." >&2
-		exit 0
-	}
-	echo "setup: installing Kubernetes $kubernetes into $tools"
-	rm -rf "$tools/kubernetes-$kubernetes"
-	"$conda" create --quiet --yes --prefix "$tools/kubernetes-$kubernetes" --override-channels --channel conda-forge \
-		"kubernetes-server=$kubernetes" "kubernetes-client=$kubernetes" </dev/null >/dev/null
-	touch "$tools/kubernetes-$kubernetes/complete"
-fi
+from_conda "kubernetes-$kubernetes" "kubernetes-server=$kubernetes" "kubernetes-client=$kubernetes" || {
+	echo "setup: install micromamba, which fetches Kubernetes $kubernetes from conda-forge, and run make setup again." >&2
+	echo "setup: until then, make kubernetes can only use a cluster that you name (test/deployment/README.md)." >&2
+}

@@ -1,9 +1,8 @@
-// Package terraform_test checks every module, composition and environment: their form, their pages, their rules, and the plan of
-// each environment. It applies only what earlier releases left, to plan from their states; test/deployment/infra applies the checkout.
+//go:build integration
+
 package terraform_test
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"os"
@@ -12,13 +11,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/kesita/platform/test/deployment/azure"
 	"github.com/kesita/platform/test/deployment/providers/mirror"
-	"github.com/kesita/platform/test/harness/child"
 )
 
 // source is the tree, seen from here.
@@ -31,9 +27,16 @@ type bench struct {
 	terraformWith []string
 }
 
+// newBench provides only the providers that need no build.
 func newBench(t *testing.T) bench {
 	t.Helper()
-	cli, err := mirror.Prepare(t.Context(), os.Stderr, "azurerm", "kubernetes")
+	var prebuilt []string
+	for _, provider := range mirror.Providers() {
+		if provider.Package == "" {
+			prebuilt = append(prebuilt, provider.Name)
+		}
+	}
+	cli, err := mirror.Prepare(t.Context(), os.Stderr, prebuilt...)
 	require.NoError(t, err)
 	b := bench{folder: t.TempDir(), cli: cli}
 	for _, top := range []string{"modules", "infra", "environments", "examples"} {
@@ -44,13 +47,6 @@ func newBench(t *testing.T) bench {
 	return b
 }
 
-// withCloud is for commands that configure the provider.
-func (b bench) withCloud(t *testing.T) bench {
-	t.Helper()
-	b.terraformWith = azure.Start(t, azure.Options{}).Env()
-	return b
-}
-
 func (b bench) write(t *testing.T, name, text string) {
 	t.Helper()
 	place := filepath.Join(b.folder, name)
@@ -58,39 +54,17 @@ func (b bench) write(t *testing.T, name, text string) {
 	require.NoError(t, os.WriteFile(place, []byte(text), 0o600))
 }
 
-// read is a file of the tree.
+// read is a file of the tree, or what test/nemesis/mutants has put in its place.
 func read(t *testing.T, name string) string {
 	t.Helper()
+	if mutant := os.Getenv("MUTANT_FILES"); mutant != "" {
+		if text, err := os.ReadFile(filepath.Join(mutant, name)); err == nil {
+			return string(text)
+		}
+	}
 	text, err := os.ReadFile(filepath.Join(source, name))
 	require.NoError(t, err)
 	return string(text)
-}
-
-// withOneProvider starts azurerm once, for all commands that do not configure it: validate, and tests with mocks. Terraform would start
-// it several times for each run, which is nine tenths of their time.
-func (b bench) withOneProvider(t *testing.T) bench {
-	t.Helper()
-	const folder = "modules/registry"
-	b.initialise(t, folder)
-	programs, err := filepath.Glob(filepath.Join(b.folder, folder, ".terraform/providers/*/hashicorp/azurerm/*/*/terraform-provider-azurerm*"))
-	require.NoError(t, err)
-	require.Len(t, programs, 1)
-	provider := exec.CommandContext(t.Context(), programs[0], "-debuggable")
-	provider.Env = []string{"TF_LOG_SDK=off"}
-	provider.Cancel = func() error { return provider.Process.Signal(os.Interrupt) } // so that it removes its socket
-	provider.WaitDelay = time.Minute
-	said, err := provider.StdoutPipe()
-	require.NoError(t, err)
-	running := child.Start(t, provider)
-	t.Cleanup(func() { running.Wait() }) // the interrupt ends it, before child would kill it
-	for lines := bufio.NewScanner(said); lines.Scan(); {
-		if line := strings.TrimSpace(lines.Text()); strings.HasPrefix(line, "TF_REATTACH_PROVIDERS=") {
-			b.terraformWith = append(b.terraformWith, strings.ReplaceAll(line, "'", ""))
-			return b
-		}
-	}
-	t.Fatal("the provider did not say where it listens")
-	return b
 }
 
 // files are the files below a folder of the tree that belong to it, by their names from the root.
@@ -139,14 +113,17 @@ func tested(t *testing.T) []string {
 	return slices.Concat(modules(t), compositions(t))
 }
 
+func (b bench) environment() []string {
+	return append([]string{
+		"PATH=" + os.Getenv("PATH"), "HOME=" + b.folder, "TF_CLI_CONFIG_FILE=" + b.cli, "TF_IN_AUTOMATION=1", "CHECKPOINT_DISABLE=1", "GOGC=400",
+	}, b.terraformWith...)
+}
+
 // terraform runs Terraform in a folder of the copy, with the mirror and without what the machine is configured with.
 func (b bench) terraform(ctx context.Context, folder string, args ...string) (out string, err error) {
 	command := exec.CommandContext(ctx, "terraform", args...)
 	command.Dir = filepath.Join(b.folder, folder)
-	command.Env = []string{
-		"PATH=" + os.Getenv("PATH"), "HOME=" + b.folder, "TF_CLI_CONFIG_FILE=" + b.cli, "TF_IN_AUTOMATION=1", "CHECKPOINT_DISABLE=1", "GOGC=400",
-	}
-	command.Env = append(command.Env, b.terraformWith...)
+	command.Env = b.environment()
 	var both bytes.Buffer
 	command.Stdout, command.Stderr = &both, &both
 	err = command.Run()

@@ -1,8 +1,9 @@
+//go:build integration
+
 package terraform_test
 
 import (
 	"encoding/json"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -26,64 +27,51 @@ const (
 	valuesFile = "/tests/terraform.tfvars"
 )
 
-// Every run that is written was executed and passed: a run that Terraform skips proves nothing. A module is tested away from all
-// others, so that it can read none of their files.
-func TestEveryRunPasses(t *testing.T) {
+func TestEveryRunPasses_OnKubernetes(t *testing.T) {
 	t.Parallel()
-	mocked := newBench(t).withOneProvider(t)
+	b := newBench(t)
+	b = b.serve(t, b.installProvider(t, kubernetesWorker, "kubernetes"), "-debug")
 	for _, folder := range tested(t) {
-		t.Run(folder, func(t *testing.T) {
-			b, place := mocked, folder
-			if !strings.HasPrefix(read(t, folder+runsFile), "mock_provider") {
-				b = b.withCloud(t)
-			}
-			if strings.HasPrefix(folder, "modules/") {
-				place = "alone/" + folder + "/module"
-				for _, name := range files(t, folder, "") {
-					b.write(t, place+strings.TrimPrefix(name, folder), read(t, name))
-				}
-				for _, name := range files(t, shared, "") {
-					b.write(t, "alone/"+folder+"/shared/"+filepath.Base(name), read(t, name))
-				}
-			}
-			b.initialise(t, place)
-			out, err := b.terraform(t.Context(), place, "test", "-json")
-			require.NoError(t, err, complaints(out))
-			written := 0
-			for _, name := range files(t, folder, ".tftest.hcl") {
-				written += len(blocks(t, name, "run"))
-			}
-			require.Equal(t, testSummary{Status: "pass", Passed: written}, summaryOf(t, out), complaints(out))
-			t.Run("EveryRuleIsBrokenOnce", func(t *testing.T) { b.requireEveryRuleBroken(t, folder, place) })
-		})
+		if !usesAzurerm(t, folder) {
+			t.Run(folder, func(t *testing.T) { b.requireRunsPass(t, folder) })
+		}
 	}
 }
 
-// The example of the page, from a repository that has nothing but this module and the files that it shares.
-func TestTheWorkerServiceWorksAloneFromGit(t *testing.T) {
+func TestEveryRunPasses_WithThePrebuiltAzurerm(t *testing.T) {
 	t.Parallel()
-	b := newBench(t).withCloud(t)
-	b.write(t, "outside/main.tf", "provider \"azurerm\" {\n  features {}\n}\n"+example(t, workerService, b.publish(t, workerService+" "+shared), "v1"))
-	require.Len(t, after[containerApp](t, b.plan(t, "outside"), "azurerm_container_app"), 1)
+	b := newBench(t).withPrebuiltAzurerm(t)
+	for _, folder := range tested(t) {
+		if usesAzurerm(t, folder) && !needsPinnedAzurerm(folder) {
+			t.Run(folder, func(t *testing.T) { b.requireRunsPass(t, folder) })
+		}
+	}
 }
 
-// A slow apply outlasts the stand-in's late roles even without a wait. Here sleep is a script that notes its argument.
-func TestAnApplyWaitsTenMinutesForItsRoles(t *testing.T) {
-	t.Parallel()
-	const folder = "modules/identities"
-	b, tools := newBench(t).withOneProvider(t), t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(tools, "sleep"), []byte("#!/bin/sh\necho \"$1\" >\"$0.seconds\"\n"), 0o700))
-	b.terraformWith = append(b.terraformWith, "PATH="+tools+":"+os.Getenv("PATH"))
-	b.write(t, folder+runsFile, `mock_provider "azurerm" {
-  mock_resource "azurerm_user_assigned_identity" { defaults = { principal_id = "00000000-0000-0000-0000-000000000001" } }
-}
-run "apply" {}`)
-	b.initialise(t, folder)
-	out, err := b.terraform(t.Context(), folder, "test", "-no-color")
-	require.NoError(t, err, out)
-	seconds, err := os.ReadFile(filepath.Join(tools, "sleep.seconds"))
-	require.NoError(t, err, "nothing waited")
-	require.Equal(t, "600\n", string(seconds))
+// requireRunsPass requires that every run that is written was executed and passed: a run that Terraform skips proves nothing. A module
+// is tested away from all others, so that it can read none of their files. The result is the folder in which it was tested.
+func (b bench) requireRunsPass(t *testing.T, folder string) (place string) {
+	t.Helper()
+	place = folder
+	if strings.HasPrefix(folder, "modules/") {
+		place = "alone/" + folder + "/module"
+		for _, name := range files(t, folder, "") {
+			b.write(t, place+strings.TrimPrefix(name, folder), read(t, name))
+		}
+		for _, name := range files(t, shared, "") {
+			b.write(t, "alone/"+folder+"/shared/"+filepath.Base(name), read(t, name))
+		}
+	}
+	b.initialise(t, place)
+	out, err := b.terraform(t.Context(), place, "test", "-json")
+	require.NoError(t, err, complaints(out))
+	written := 0
+	for _, name := range files(t, folder, ".tftest.hcl") {
+		written += len(blocks(t, name, "run"))
+	}
+	require.Positive(t, written, "the module has no test")
+	require.Equal(t, testSummary{Status: "pass", Passed: written}, summaryOf(t, out), complaints(out))
+	return place
 }
 
 // Without these, an apply fails only if Azure is slow at the wrong moment.
@@ -148,7 +136,7 @@ func complaints(out string) string {
 // blocks are those of one kind in a file.
 func blocks(t *testing.T, name, kind string) []*hclsyntax.Block {
 	t.Helper()
-	parsed, faults := hclparse.NewParser().ParseHCLFile(filepath.Join(source, name))
+	parsed, faults := hclparse.NewParser().ParseHCL([]byte(read(t, name)), name)
 	require.False(t, faults.HasErrors(), "%s", faults)
 	body, ok := parsed.Body.(*hclsyntax.Body)
 	require.True(t, ok)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package terraform_test
 
 import (
@@ -53,8 +55,6 @@ type variable struct {
 
 // `go generate ./test/deployment/terraform` writes the runtime's numbers into modules/shared. Terraform cannot include a file of
 // locals, so the Kubernetes module gets a copy of the formulas that use them.
-//
-//go:generate env UPDATE_PAGES=1 go test -run TestTheModuleKnowsTheRuntime .
 func TestTheModuleKnowsTheRuntime(t *testing.T) {
 	t.Parallel()
 	current, err := json.MarshalIndent(runtimeContract(t), "", "  ")

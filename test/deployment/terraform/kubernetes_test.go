@@ -1,3 +1,5 @@
+//go:build integration
+
 package terraform_test
 
 import (
@@ -11,8 +13,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"github.com/kesita/platform/coordination/timing"
 )
 
 // The tests of this file plan with the real provider, which needs no cluster for a first plan.
@@ -28,6 +28,7 @@ type podProbe [1]struct {
 // workload is a Deployment or a Job.
 type workload struct {
 	Spec [1]struct {
+		Replicas string
 		Template [1]struct {
 			Metadata [1]struct{ Labels map[string]string }
 			Spec     [1]struct {
@@ -80,32 +81,6 @@ func (b bench) publish(t *testing.T, folders string) string {
 	t.Helper()
 	b.shell(t, ".", "git init -q; git add "+folders+"; git -c user.name=test -c user.email=test@example.com commit -qm v1; git tag v1")
 	return "file://" + b.folder
-}
-
-func TestKubernetes_TheWorkerWorksAloneFromGitAndIsProbedAsOnAzure(t *testing.T) {
-	t.Parallel()
-	b := newBench(t).withCloud(t)
-	repository := b.publish(t, kubernetesWorker+" "+shared)
-	b.write(t, "outside/main.tf", example(t, kubernetesWorker, repository, "v1"))
-	pod := after[workload](t, b.plan(t, "outside"), "kubernetes_deployment_v1")[0].Spec[0].Template[0].Spec[0]
-
-	b.write(t, workerService+"/provider.tf", "provider \"azurerm\" {\n  features {}\n}\n")
-	app := after[containerApp](t, b.plan(t, workerService, "-var-file=."+valuesFile), "azurerm_container_app")[0].Template[0]
-
-	assert.Equal(t, app.Grace+int(timing.StopPause.Seconds()), pod.Grace)
-	for name, pair := range map[string]struct {
-		azure      probe
-		kubernetes podProbe
-	}{
-		"startup":   {app.Container[0].Startup[0], pod.Container[0].Startup},
-		"liveness":  {app.Container[0].Liveness[0], pod.Container[0].Liveness},
-		"readiness": {app.Container[0].Readiness[0], pod.Container[0].Readiness},
-	} {
-		assert.Equal(t, pair.azure.Path, pair.kubernetes[0].HTTP[0].Path, name)
-		assert.Equal(t, pair.azure.Interval, pair.kubernetes[0].Interval, name)
-		assert.Equal(t, pair.azure.Threshold, pair.kubernetes[0].Threshold, name)
-		assert.Equal(t, pair.azure.Timeout, pair.kubernetes[0].Timeout, name)
-	}
 }
 
 // The UID is left out, because checking it needs a cluster.

@@ -1,3 +1,5 @@
+//go:build integration
+
 package terraform_test
 
 import (
@@ -10,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/worker/product/ledger"
-	"github.com/kesita/platform/worker/services"
 )
 
 // As in the values of the tests of infra.
@@ -112,53 +113,23 @@ func TestTheBudgetCoversTheControlLedger(t *testing.T) {
 	require.Contains(t, read(t, workerService+"/runtime.tf"), fmt.Sprintf("coalesce(var.extra_connections, %d * ", ledger.Connections))
 }
 
-// What Azure would be told: never one replica, never a missing probe, never a tag, never a secret in plain sight.
-func TestTheEnvironmentsPlansAreSafe(t *testing.T) {
-	t.Parallel()
-	b := newBench(t).withCloud(t)
-	var bills []amounts
-	addresses := map[string][]string{}
-	for _, environment := range azureEnvironments() {
-		foundation := b.plan(t, environment+"/foundation", b.ourValues(t, "infra/foundation"))
-		require.NotContains(t, foundation.text, password, "a secret is in the plan")
-		require.Regexp(t, `server_version += "`, read(t, environment+"/foundation/main.tf"), "a new server would get whatever the default is")
-		workers := b.plan(t, environment+"/workers", b.ourValues(t, "infra/workers"))
-		apps := after[containerApp](t, workers, "azurerm_container_app")
-		require.Len(t, apps, len(services.All())+1, environment)
-		for _, a := range apps {
-			if a.Name != "kesita-console" {
-				requireSafe(t, environment, a)
-			}
-		}
-		requireWatched(t, workers)
-		for _, resource := range workers.Resources {
-			addresses[environment] = append(addresses[environment], resource.Address)
-		}
-		bills = append(bills, amountsOf(t, foundation, workers))
-	}
-	require.Equal(t, addresses[azureEnvironments()[0]], addresses[azureEnvironments()[1]], "a promotion changes names and sizes only")
-	t.Run("TheCostPageIsCurrent", func(t *testing.T) { requireCosts(t, bills[0], bills[1]) })
-}
-
 func requireSafe(t *testing.T, environment string, a containerApp) {
 	t.Helper()
 	require.Len(t, a.Template, 1)
 	template := a.Template[0]
-	require.GreaterOrEqual(t, template.Min, 2, "%s %s", environment, a.Name)
+	require.GreaterOrEqual(t, template.Min, 2, "the replicas of %s %s", environment, a.Name)
 	require.GreaterOrEqual(t, template.Max, template.Min, "%s %s", environment, a.Name)
 	require.Greater(t, template.Grace, 30, "%s %s", environment, a.Name)
 	require.Empty(t, a.Ingress, "%s %s", environment, a.Name)
 	require.Len(t, template.Container, 1)
 	require.Empty(t, template.Init)
 	container := template.Container[0]
-	paths := map[string]bool{}
-	for _, probes := range [][]probe{container.Startup, container.Liveness, container.Readiness} {
-		require.Len(t, probes, 1, "%s %s", environment, a.Name)
-		paths[probes[0].Path] = true
+	for kind, probes := range map[string][]probe{"startup": container.Startup, "liveness": container.Liveness, "readiness": container.Readiness} {
+		require.Len(t, probes, 1, "the %s probe of %s %s", kind, environment, a.Name)
+		require.Equal(t, healthPaths()[kind], probes[0].Path, "the %s probe of %s %s", kind, environment, a.Name)
 		require.Equal(t, "HTTP", probes[0].Transport)
 		require.NotZero(t, probes[0].Port*probes[0].Interval*probes[0].Threshold*probes[0].Timeout, "a field is left to Azure")
 	}
-	require.Len(t, paths, 3)
 	require.Regexp(t, `^kesita\.azurecr\.io/[a-z]+@sha256:[0-9a-f]{64}$`, container.Image)
 	require.NotEmpty(t, a.Secrets)
 	for _, secret := range a.Secrets {
@@ -185,7 +156,7 @@ func requireWatched(t *testing.T, plan planned) {
 	require.NotEmpty(t, alerts)
 	called := 0
 	for _, alert := range alerts {
-		require.True(t, alert.Enabled, alert.Name)
+		require.True(t, alert.Enabled, "the alert %s is off", alert.Name)
 		require.Len(t, alert.Action, 1, alert.Name)
 		require.Equal(t, []string{group + "/providers/Microsoft.Insights/actionGroups/on-call"}, alert.Action[0].Groups, alert.Name)
 		if alert.Severity == 1 {

@@ -1,3 +1,5 @@
+//go:build integration
+
 package terraform_test
 
 import (
@@ -15,8 +17,6 @@ import (
 )
 
 // The tables and the example of a module's page are written by `go generate ./test/deployment/terraform`.
-//
-//go:generate env UPDATE_PAGES=1 go test -run TestTheModulesPagesAreCurrent .
 func TestTheModulesPagesAreCurrent(t *testing.T) {
 	t.Parallel()
 	for _, folder := range append(modules(t), compositions(t)...) {

@@ -1,3 +1,5 @@
+//go:build infrastructure
+
 package terraform_test
 
 import (
@@ -31,7 +33,7 @@ func newUpgrade(t *testing.T, name string) upgrade {
 	releases := compat.Releases(t, "addresses")
 	i := slices.IndexFunc(releases, func(r compat.Release) bool { return r.Name() == name })
 	require.GreaterOrEqual(t, i, 0, "no release %s", name)
-	u := upgrade{bench: newBench(t), cloud: azure.Start(t, azure.Options{}), release: releases[i].Tree(t).Dir}
+	u := upgrade{bench: newBench(t).withAzurerm(t), cloud: azure.Start(t, azure.Options{}), release: releases[i].Tree(t).Dir}
 	u.terraformWith = u.cloud.Env()
 	u.useModules(t, u.release)
 	return u

@@ -13,15 +13,15 @@ import (
 )
 
 // bench has one test binary a package. The binaries read their .sql files when they start, so that a mutant that changes
-// only SQL needs no compiler.
+// only SQL or Terraform needs no compiler.
 type bench struct {
 	root, dir string
 	// readers are the Go files that read .sql files, by the path of what they replace.
 	readers map[string]string
 }
 
-// sqlVariable names the folder with the changed .sql files; the others come from the tree.
-const sqlVariable = "MUTANT_SQL"
+// filesVariable names the folder with the changed .sql and .tf files; the others come from the tree.
+const filesVariable = "MUTANT_FILES"
 
 func newBench(dir string) (b bench, err error) {
 	b.dir = dir
@@ -97,17 +97,18 @@ func (b bench) compile(ctx context.Context, pkg, binary string, replace map[stri
 		return err
 	}
 	const unoptimised = "-gcflags=github.com/kesita/platform/...=-N -l -dwarf=false" // a mutant is compiled for longer than it runs
-	command := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-ldflags=-s -w", unoptimised, "-overlay", binary+".json", "-o", binary, pkg)
+	command := exec.CommandContext(ctx, "go", "test", "-c", "-tags=integration,nightly", "-vet=off", "-ldflags=-s -w", unoptimised,
+		"-overlay", binary+".json", "-o", binary, pkg)
 	if output, err := command.CombinedOutput(); err != nil {
 		return fmt.Errorf("compile the tests of %s: %w\n%s", pkg, err, output)
 	}
 	return nil
 }
 
-func (b bench) test(ctx context.Context, pkg, binary, tests, sql string) (output string, err error) {
+func (b bench) test(ctx context.Context, pkg, binary, tests, changed string) (output string, err error) {
 	command := exec.CommandContext(ctx, binary, "-test.v", "-test.failfast", "-test.timeout=5m", "-test.run", tests)
 	command.Dir = filepath.Join(b.root, pkg)
-	command.Env = append(os.Environ(), sqlVariable+"="+sql, "HARNESS_PATIENCE=45s") // a test that is to fail need not wait for long
+	command.Env = append(os.Environ(), filesVariable+"="+changed, "HARNESS_PATIENCE=45s") // a test that is to fail need not wait for long
 	text, err := command.CombinedOutput()
 	return string(text), err
 }
@@ -143,7 +144,7 @@ func mutantSQL(path string) string {
 	}
 	return string(text)
 }
-`, regexp.MustCompile(`(?m)^package (\w+)`).FindSubmatch(text)[1], sqlVariable, b.root)
+`, regexp.MustCompile(`(?m)^package (\w+)`).FindSubmatch(text)[1], filesVariable, b.root)
 		changed := embedded.ReplaceAllString(string(text), fmt.Sprintf(`var $2 = $3(mutantSQL("%s/$1"))`, folder))
 		for file, content := range map[string]string{name: changed, filepath.Join(folder, "mutant_sql.go"): added} {
 			replace[filepath.Join(b.root, file)] = filepath.Join(b.dir, file)

@@ -2,7 +2,7 @@
 // folder a mechanism; the head of each names the rule that it breaks and the test. The tree itself is never changed.
 //
 // To write a mutant, or to renew one that no longer applies, break the code by hand, put the output of git diff -U1 behind the head,
-// and take the change back.
+// and take the change back. In Terraform, change a line that occurs once in its file and use -U0, so that its neighbours are free to change.
 package main
 
 import (

@@ -57,10 +57,12 @@ func load(folder string, words []string) (all map[string][]mutant, err error) {
 	return all, err
 }
 
-// compiled reports whether the patch changes more than SQL, and so needs a test binary of its own.
+// compiled reports whether the patch changes more than SQL and Terraform, and so needs a test binary of its own.
 func (m mutant) compiled() bool {
-	return slices.ContainsFunc(m.files, func(file string) bool { return filepath.Ext(file) != ".sql" })
+	return slices.ContainsFunc(m.files, func(file string) bool { return filepath.Ext(file) != ".sql" && !isTerraform(file) })
 }
+
+func isTerraform(file string) bool { return filepath.Ext(file) == ".tf" }
 
 // apply writes the changed files into dir.
 func (m mutant) apply(ctx context.Context, dir string) error {
@@ -70,7 +72,10 @@ func (m mutant) apply(ctx context.Context, dir string) error {
 			return err
 		}
 	}
-	command := exec.CommandContext(ctx, "git", "apply", "-")
+	command := exec.CommandContext(ctx, "git", "apply")
+	if slices.ContainsFunc(m.files, isTerraform) { // terraform fmt aligns a line anew when its neighbours change
+		command.Args = append(command.Args, "--unidiff-zero", "--ignore-whitespace")
+	}
 	command.Dir, command.Stdin = dir, bytes.NewReader(m.patch)
 	command.Env = append(os.Environ(), "GIT_CEILING_DIRECTORIES="+filepath.Dir(dir)) // not in a repository
 	if output, err := command.CombinedOutput(); err != nil {
