@@ -4,6 +4,7 @@ version: "2"
 
 run:
   timeout: 15m
+  build-tags: [integration, infrastructure, nightly] # all tests; see CONTRIBUTING.md
   go: "1.26" # the language of go.mod. Its toolchain, the default, cannot be linted by a linter that an older Go has built.
 
 linters:

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the stages of `make test-all`, `make ci`, `make infrastructure` or `make check`, from the repository's root. The argument is the
 # target's name. Each stage is a target of the Makefile. Every stage runs, also after one has failed; the end lists how long each took and
-# the commands that repeat the failures.
+# the commands that repeat the failures. With --list before the target, it prints the stages instead.
 #
 # The stages "kubernetes", "pipeline" and "autoscaling" each start a cluster, which needs cgroup v1. On other machines, set CHECK_KUBECONFIG
 # and CHECK_LOAD to what test/deployment/README.md describes as KUBECONFIG and LOAD.
@@ -10,9 +10,6 @@ unset MAKEFLAGS
 
 export FAILURES="$PWD/test-results/failures" # test/harness/run and test/nemesis/start.sh append to it
 durations="$PWD/test-results/durations"
-mkdir -p test-results
-: >"$FAILURES"
-: >"$durations"
 
 # stages runs targets one after the other.
 stages() {
@@ -52,8 +49,8 @@ ci() {
 	install ci
 	stages style vulnerabilities
 	remaining_tests
-	# The failure tests hold real workers to deadlines, so they are compiled here, before they begin.
-	together compat compiled
+	# The failure tests hold real workers to deadlines, so they are compiled here, before they begin. "compat" mostly waits.
+	together compat 'compiled modules'
 	# The failure tests start dozens of workers at once, and those of "processes" compile programs. Together they would starve each other.
 	together failures nemesis
 	together processes early
@@ -74,12 +71,26 @@ nightly() {
 	together 'mutants' 'newest analysis'
 }
 
-case "${1:-}" in
-test-all) stages test; install ci; remaining_tests ;;
-ci | infrastructure) "$1" ;;
-check) ci; infrastructure; nightly ;;
-*) echo "test/check.sh: the argument must be test-all, ci, infrastructure or check" >&2 && exit 2 ;;
-esac
+run() {
+	case "${1:-}" in
+	test-all) stages test; install ci; remaining_tests ;;
+	ci | infrastructure) "$1" ;;
+	check) ci; infrastructure; nightly ;;
+	*) echo "test/check.sh: the argument must be test-all, ci, infrastructure or check" >&2 && exit 2 ;;
+	esac
+}
+
+if [ "${1:-}" = --list ]; then
+	stages() { echo "$@"; }
+	install() { :; }
+	durations=/dev/null run "${2:-}"
+	exit
+fi
+
+mkdir -p test-results
+: >"$FAILURES"
+: >"$durations"
+run "${1:-}"
 
 printf '\nbegan       took  stage\n'
 sort "$durations"

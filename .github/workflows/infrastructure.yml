@@ -1,5 +1,5 @@
-# make infrastructure, when the modules, the images, the release commands or their tests change. It must not be a required check, because
-# a pull request that changes none of them would wait for it for ever.
+# make infrastructure, when the modules, the code that they deploy, the release commands or their tests change. It must not be a required
+# check, because a pull request that changes none of them would wait for it for ever.
 name: infrastructure
 
 on:
@@ -9,11 +9,18 @@ on:
       - modules/**
       - infra/**
       - environments/**
-      - examples/**/*.tf
+      - examples/**
       - Dockerfile
       - .dockerignore
       - compose.yaml
-      - cmd/kesita/**
+      - cmd/**
+      - coordination/**
+      - internal/**
+      - worker/**
+      - go.mod
+      - go.sum
+      - Makefile
+      - test/harness/**
       - test/deployment/**
       - test/*.sh
       - .github/**

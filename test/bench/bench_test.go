@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package bench_test measures what the platform costs and how soon it takes over. make bench runs the benchmarks, each of which writes its
 // part of docs/performance.md or of README.md. Only benchmarks judge a speed; the test makes sure that their set-up still works.
 package bench_test

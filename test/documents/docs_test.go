@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package documents_test proves that what the documentation names is there: files, headings, make targets,
 // commands and functions. It reads every Markdown page of the repository.
 package documents_test
@@ -5,6 +7,7 @@ package documents_test
 import (
 	"bytes"
 	"fmt"
+	"go/build"
 	"io"
 	"os"
 	"os/exec"
@@ -178,7 +181,7 @@ func TestEveryTestThatACommandNamesIsThere(t *testing.T) {
 		for _, line := range p.code() {
 			if name := test.FindStringSubmatch(line); name != nil {
 				count++
-				require.Contains(t, testsOf(t, folder.FindStringSubmatch(line)[1]), "\nfunc "+name[1], "%s: %s", p.path, line)
+				require.Contains(t, testsOf(t, folder.FindStringSubmatch(line)[1], line), "\nfunc "+name[1], "%s: %s", p.path, line)
 			}
 		}
 	}
@@ -264,9 +267,13 @@ func sources(t *testing.T, extension string) string {
 	return text.String()
 }
 
-// testsOf is all test code of one folder.
-func testsOf(t *testing.T, folder string) string {
+// testsOf is the test code of one folder that a command line of go test compiles.
+func testsOf(t *testing.T, folder, line string) string {
 	t.Helper()
+	compiler := build.Default
+	if tags := regexp.MustCompile(`-tags[= ](\S+)`).FindStringSubmatch(line); tags != nil {
+		compiler.BuildTags = strings.Split(tags[1], ",")
+	}
 	files, err := filepath.Glob(filepath.Join(root, folder, "*_test.go"))
 	require.NoError(t, err)
 	require.NotEmpty(t, files, folder)
@@ -274,7 +281,11 @@ func testsOf(t *testing.T, folder string) string {
 	for _, file := range files {
 		text, err := os.ReadFile(filepath.Clean(file))
 		require.NoError(t, err)
-		all.Write(text)
+		compiled, err := compiler.MatchFile(filepath.Split(file))
+		require.NoError(t, err)
+		if compiled {
+			all.Write(text)
+		}
 	}
 	return all.String()
 }

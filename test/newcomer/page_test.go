@@ -1,3 +1,5 @@
+//go:build integration
+
 package newcomer_test
 
 import (
@@ -20,7 +22,7 @@ const (
 // fileBlock is a block of Go or SQL. The word after the language names its file in the example.
 var fileBlock = regexp.MustCompile("(?s)```(go|sql) ?(\\S*)\n(.*?)```\n")
 
-//go:generate env UPDATE_PAGES=1 go test -run TestGuide_ShowsTheFilesOfTheExample .
+//go:generate env UPDATE_PAGES=1 go test -tags=integration -run TestGuide_ShowsTheFilesOfTheExample .
 func TestGuide_ShowsTheFilesOfTheExample(t *testing.T) {
 	t.Parallel()
 	written := read(t, guide)

@@ -1,3 +1,5 @@
+//go:build integration
+
 package newcomer_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package newcomer_test does what a team does in its own repository: it follows the README and docs/add-a-service.md in folders
 // outside the checkout, with Kesita from a git repository or a module zip that is made from the working tree.
 package newcomer_test

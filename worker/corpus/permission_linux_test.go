@@ -1,3 +1,5 @@
+//go:build nightly
+
 package corpus_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build integration
+
 package dev_test
 
 import (

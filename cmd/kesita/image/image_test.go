@@ -1,3 +1,5 @@
+//go:build infrastructure
+
 package image_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build infrastructure
+
 package azure_test
 
 import (

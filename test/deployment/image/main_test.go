@@ -1,3 +1,5 @@
+//go:build infrastructure
+
 // Package image_test holds the images to their contract in a real engine: what is in them, who runs, what a signal and
 // a health check do. It starts an engine if none answers.
 package image_test

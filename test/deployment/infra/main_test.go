@@ -1,3 +1,5 @@
+//go:build infrastructure
+
 // Package infra_test applies environments/staging and hurts what runs behind it: the configuration as it is, the real
 // provider, the real worker programs. README.md says against what, and what is left afterwards.
 package infra_test

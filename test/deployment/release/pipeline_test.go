@@ -1,3 +1,5 @@
+//go:build infrastructure
+
 // Package release_test runs the commands of the GitHub workflows, as they stand there, in a repository of its own: with git, a registry,
 // and the real provider against the stand-in. Only gh, az and aws are scripts that note what they were asked.
 package release_test

@@ -1,3 +1,5 @@
+//go:build infrastructure
+
 package release_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build infrastructure
+
 // Package verify_test is make verify: the Terratest suite of a deployed staging. It uses only what Azure offers, and so is the same against
 // the stand-in. See docs/verify.md.
 package verify_test

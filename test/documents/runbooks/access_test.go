@@ -1,3 +1,5 @@
+//go:build integration
+
 package runbooks_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build integration
+
 package runbooks_test
 
 import (
@@ -159,5 +161,5 @@ func TestTheIndexListsEveryAlert(t *testing.T) {
 		require.NoError(t, os.WriteFile(path, []byte(current), 0o644))
 		return
 	}
-	require.Equal(t, current, string(content), "stale: run UPDATE_PAGES=1 go test ./test/documents/runbooks -run TestTheIndex")
+	require.Equal(t, current, string(content), "stale: run UPDATE_PAGES=1 go test -tags=integration ./test/documents/runbooks -run TestTheIndex")
 }

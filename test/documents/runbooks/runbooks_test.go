@@ -1,3 +1,5 @@
+//go:build integration
+
 package runbooks_test
 
 import (
@@ -130,7 +132,7 @@ func (s *scene) follow(t *testing.T, alert string) {
 	}
 	_, want := read(t, alert)
 	for i := range want {
-		require.Equal(t, want[i], list[i], "%s: %s\nif the page is wrong: UPDATE_PAGES=1 go test ./test/documents/runbooks -run TestEveryRunbookIsTrue/%s", alert, want[i].text, alert)
+		require.Equal(t, want[i], list[i], "%s: %s\nif the page is wrong: UPDATE_PAGES=1 go test -tags=integration ./test/documents/runbooks -run TestEveryRunbookIsTrue/%s", alert, want[i].text, alert)
 	}
 }
 

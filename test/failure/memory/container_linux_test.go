@@ -1,3 +1,5 @@
+//go:build nightly
+
 package memory_test
 
 import (

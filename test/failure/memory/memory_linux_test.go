@@ -1,3 +1,5 @@
+//go:build nightly
+
 // Package memory_test measures a corpus worker with the default settings that is given the largest documents.
 package memory_test
 

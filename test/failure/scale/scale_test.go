@@ -1,3 +1,5 @@
+//go:build nightly
+
 // Package scale_test runs the product on three PostgreSQL servers, as docs/scale.md describes it.
 package scale_test
 

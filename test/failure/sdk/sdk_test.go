@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package sdk_test runs the SDK's own tests, of the release that is linked, in databases that carry the platform's
 // guards: a session that is no worker and has no identity must not notice them. tests.txt is the list, with a reason
 // for each test that is left out. It knows nothing of what the tests do; a chosen test that fails, is skipped or does

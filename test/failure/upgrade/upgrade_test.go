@@ -1,3 +1,5 @@
+//go:build nightly
+
 // Package upgrade_test rehearses docs/upgrade-dbos.md with two builds of one worker: the old one has the SDK of go.mod, the new one
 // that of modfile.sh. The test itself is the old API and the old migration.
 package upgrade_test

@@ -1,3 +1,5 @@
+//go:build nightly
+
 // Package model_test has the model checker Spin explore the protocol of lease, fence, pause and recovery, and the cap of a
 // queue, and the same protocol broken in each way that is known: the one must keep every property, the others must not.
 // It knows the models' texts and nothing of how the platform is built; README.md says what stands for what.

@@ -1,3 +1,5 @@
+//go:build nightly
+
 // Package containers_test brings the platform up in containers and takes it down, as make up and make down do.
 package containers_test
 

@@ -1,3 +1,5 @@
+//go:build nightly
+
 // Package usage_test uses the demo as a person does: it runs the commands that the demo prints, interrupts it, and leaves while
 // it still writes.
 package usage_test

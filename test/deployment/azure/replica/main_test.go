@@ -1,3 +1,5 @@
+//go:build infrastructure
+
 package replica_test
 
 import (

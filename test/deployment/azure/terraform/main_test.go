@@ -1,3 +1,5 @@
+//go:build infrastructure
+
 // Package terraform_test applies small configurations to the stand-in with the real
 // provider, so that what the stand-in answers is what the provider understands.
 package terraform_test

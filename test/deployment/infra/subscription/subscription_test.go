@@ -1,3 +1,5 @@
+//go:build infrastructure
+
 package subscription_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build infrastructure
+
 // Package suite_test is the Terratest suite for Kubernetes. make kubernetes, make pipeline and make autoscaling each prepare a cluster
 // and start one of its tests. See test/deployment/README.md.
 package suite_test
