@@ -8,6 +8,8 @@ import (
 	"os/signal"
 	"syscall"
 
+	_ "golang.org/x/crypto/x509roots/fallback" // an image has no root certificates of the system
+
 	"github.com/kesita/platform/cmd/provider/server"
 )
 

@@ -1,7 +1,7 @@
 // Package image makes the container images of a Go module's programs for kesita release build, and applications do not need it. It
 // follows the module's Dockerfile, or a default one, without a container engine: the same source tree, version and Go release give the
-// same digest on every machine. An image holds one static program, which is its first process, and an empty /tmp. Root certificates
-// and time zones are in the program; see worker/app.
+// same digest on every machine. An image holds one static program, which is its first process, and an empty /tmp. A program that
+// links worker/app or worker/operator has root certificates and time zones built in. Any other gets a file of root certificates.
 package image
 
 import (
@@ -32,6 +32,8 @@ type Options struct {
 	Programs []string
 	// Folder takes the archives. It is made if it is not there.
 	Folder string
+	// IgnoreDockerfile builds with the default recipe, although the source tree has a Dockerfile.
+	IgnoreDockerfile bool
 }
 
 // Built is one image. Its archive, for docker load and for Push, is the file NAME.tar in the folder of the build.
@@ -45,7 +47,7 @@ type Built struct {
 // Build makes images. The result has them by the name of their program. It returns an error that matches ErrNoProgram, before it
 // compiles anything, if the source tree lacks a program that was asked for, or has none.
 func Build(ctx context.Context, o Options) (map[string]Built, error) {
-	recipe, err := readRecipe(o.Source.Folder)
+	recipe, err := o.readRecipe()
 	if err != nil {
 		return nil, err
 	}
@@ -81,6 +83,9 @@ func (o Options) build(ctx context.Context, recipe []instruction, program, mainP
 	})
 	if err != nil {
 		return Built{}, err
+	}
+	if err := addRootCertificates(root); err != nil {
+		return Built{}, fmt.Errorf("add root certificates: %w", err)
 	}
 	files, err := o.pack(os.DirFS(root))
 	if err != nil {

@@ -31,6 +31,12 @@ func checkName(program string) error {
 	return nil
 }
 
+// ProgramsOf returns the sorted names of the programs of the module in a folder, as Options.Programs takes them.
+func ProgramsOf(folder string) ([]string, error) {
+	all, err := findPrograms(folder)
+	return slices.Sorted(maps.Keys(all)), err
+}
+
 // choosePrograms returns the main packages of the named programs of a module, by name; of all its programs if none is named.
 func choosePrograms(folder string, names []string) (map[string]string, error) {
 	all, err := findPrograms(folder)

@@ -25,9 +25,9 @@ var defaultRecipe []byte
 type instruction struct{ name, rest string }
 
 // readRecipe reads the Dockerfile of a source tree, or the default one if it has none. It refuses a line that follow would leave out.
-func readRecipe(folder string) ([]instruction, error) {
-	text, err := os.ReadFile(filepath.Join(folder, "Dockerfile"))
-	if errors.Is(err, fs.ErrNotExist) {
+func (o Options) readRecipe() ([]instruction, error) {
+	text, err := os.ReadFile(filepath.Join(o.Source.Folder, "Dockerfile"))
+	if o.IgnoreDockerfile || errors.Is(err, fs.ErrNotExist) {
 		text = defaultRecipe
 	} else if err != nil {
 		return nil, fmt.Errorf("read recipe: %w", err)
@@ -45,7 +45,7 @@ func readRecipe(folder string) ([]instruction, error) {
 			name == "LABEL" && !strings.Contains(value, "="), name == "ENV" && !strings.ContainsAny(rest, ` "$`):
 			recipe = append(recipe, instruction{name, rest})
 		default:
-			return nil, fmt.Errorf("only an engine can follow this line of the Dockerfile: %s", line)
+			return nil, fmt.Errorf("only an engine can follow this line of the Dockerfile: %s; with --ignore-dockerfile, the image holds only the static program", line)
 		}
 	}
 	return recipe, nil

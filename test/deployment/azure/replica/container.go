@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"debug/buildinfo"
 	"errors"
 	"fmt"
 	"io"
@@ -44,7 +45,11 @@ func (r *Replica) create(one *container) error {
 	args := []string{
 		"create", "--name", one.id, "--network", "container:" + r.id, "--user", "65532:65532", "--tmpfs", "/tmp",
 		"--memory", cmp.Or(strings.TrimSuffix(one.declared.Memory, "i"), "0"), "--env", "CONTAINER_APP_REPLICA_NAME=" + r.spec.Name,
-		mount(r.node.authorities, "/etc/ssl/certs/ca-certificates.crt,readonly"),
+	}
+	// Azure gives a container no root certificates. The simulation's authority stands for a public one, so only a program that brings
+	// the public ones may trust it.
+	if hasRootCertificates(one.declared.Program) {
+		args = append(args, mount(r.node.authorities, "/etc/ssl/certs/ca-certificates.crt,readonly"))
 	}
 	for name, value := range one.declared.Env {
 		args = append(args, "--env", name+"="+value)
@@ -58,6 +63,11 @@ func (r *Replica) create(one *container) error {
 	}
 	_, err := r.node.docker(append(args, r.node.running(one.declared.Program, one.declared.Args)...)...)
 	return err
+}
+
+func hasRootCertificates(program string) bool {
+	info, err := buildinfo.ReadFile(program)
+	return err == nil && strings.Contains(info.String(), "golang.org/x/crypto/x509roots/fallback")
 }
 
 // attach starts a container and passes its lines on until it ends.

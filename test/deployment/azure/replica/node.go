@@ -24,7 +24,7 @@ type Node struct {
 	cgroup   string
 }
 
-// NewNode makes a node that keeps its files in a folder. Its containers trust the certificates in the file authorities.
+// NewNode makes a node that keeps its files in a folder. The certificates in the file authorities stand for the public roots.
 func NewNode(folder, authorities string) *Node {
 	n := &Node{owner: "azure-" + strings.ToLower(rand.Text()[:8]), folder: folder, authorities: authorities}
 	n.prepare = sync.OnceValues(func() (pod string, err error) {
