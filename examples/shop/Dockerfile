@@ -1,5 +1,4 @@
 # The image of the shop: docker build --tag shop .
-# The image of its command line: docker build --tag kesita --build-arg PROGRAM=kesita --build-arg PACKAGE=./cmd/kesita .
 #
 # kesita release build follows this file without a container engine, and refuses a line that only an engine can follow. While go.mod
 # replaces a module by a folder outside of this one, run go mod vendor before docker build.

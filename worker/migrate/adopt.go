@@ -40,6 +40,10 @@ type Adoption struct {
 	AssumeStopped bool
 	// Installation is the environment that the database belongs to. Default: that of KESITA_INSTALLATION.
 	Installation Installation
+	// AdminURL leads to any database of the server, as a role that may create roles and databases. If it is set, Adopt first creates
+	// the application's login and database where they are missing. It changes the password only of a login that it has created for
+	// this installation. A dry run and Undo do not use it.
+	AdminURL string
 }
 
 // AdoptionReport is what Adopt did, or would do.
@@ -112,6 +116,11 @@ func Adopt(ctx context.Context, url string, adoption Adoption) (AdoptionReport, 
 	config, err := parseOwner(url)
 	if err != nil {
 		return AdoptionReport{}, err
+	}
+	if adoption.AdminURL != "" && !adoption.DryRun {
+		if err := createAdoptedDatabase(ctx, config.ConnConfig, adoption); err != nil {
+			return AdoptionReport{}, err
+		}
 	}
 	return adopt(ctx, config, adoption, false)
 }

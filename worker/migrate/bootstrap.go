@@ -43,6 +43,8 @@ type Bootstrap struct {
 	admin *pgx.ConnConfig
 	// unhashed says that the server has refused hashed passwords.
 	unhashed bool
+	// ownerOnly says that the database is an adopted application's, which has no other login.
+	ownerOnly bool
 }
 
 // Create creates what is missing and sets the passwords and limits. It may be repeated. When the database exists, all changes
@@ -88,6 +90,9 @@ func (b Bootstrap) create(ctx context.Context, connection *pgx.ConnConfig) error
 		return fmt.Errorf("connect as administrator: %w", err)
 	}
 	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	if b.ownerOnly {
+		return b.createOwnerOnly(ctx, conn)
+	}
 	var owner string
 	switch err := conn.QueryRow(ctx, loginQueries.Get("database_owner"), b.Database).Scan(&owner); {
 	case errors.Is(err, pgx.ErrNoRows):
@@ -165,15 +170,8 @@ func (b Bootstrap) createLogins(ctx context.Context, tx pgx.Tx) error {
 	if err := b.checkClaims(ctx, tx); err != nil {
 		return err
 	}
-	var method string
-	if err := tx.QueryRow(ctx, loginQueries.Get("encryption")).Scan(&method); err != nil {
-		return fmt.Errorf("read password encryption: %w", err)
-	}
 	for _, login := range []Login{b.Owner, b.Worker, b.API, b.Reader} {
-		password, err := login.Password, error(nil)
-		if !b.unhashed {
-			password, err = login.verifier(method)
-		}
+		password, err := b.passwordToSend(ctx, tx, login)
 		if err == nil {
 			err = perform(ctx, tx, loginQueries.Get("role"), login.Name, password, cmp.Or(login.Connections, -1))
 		}
@@ -193,6 +191,18 @@ func (b Bootstrap) createLogins(ctx context.Context, tx pgx.Tx) error {
 		return fmt.Errorf("administer login %s: %w", b.Owner.Name, err)
 	}
 	return nil
+}
+
+// passwordToSend returns the hash of a login's password, or the password itself if the server has refused hashes.
+func (b Bootstrap) passwordToSend(ctx context.Context, tx pgx.Tx, login Login) (string, error) {
+	if b.unhashed {
+		return login.Password, nil
+	}
+	var method string
+	if err := tx.QueryRow(ctx, loginQueries.Get("encryption")).Scan(&method); err != nil {
+		return "", fmt.Errorf("read password encryption: %w", err)
+	}
+	return login.verifier(method)
 }
 
 // transferToOwner sets the logins and gives an existing database to its owner. The checks come last, because only the owner can make

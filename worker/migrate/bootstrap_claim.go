@@ -36,7 +36,12 @@ func readClaims(ctx context.Context, db journal.Connection, names []string, data
 	return claims, nil
 }
 
-func (b Bootstrap) allLogins() []string { return append(b.logins().names(), b.Owner.Name) }
+func (b Bootstrap) allLogins() []string {
+	if b.ownerOnly {
+		return []string{b.Owner.Name}
+	}
+	return append(b.logins().names(), b.Owner.Name)
+}
 
 // checkClaims refuses logins of another installation, and a database that such a login owns.
 func (b Bootstrap) checkClaims(ctx context.Context, db journal.Connection) error {

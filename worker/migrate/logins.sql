@@ -109,6 +109,17 @@ select current_setting('password_encryption')
 select format(case when exists (select from pg_roles where rolname = $1) then 'alter role %I' else 'create role %I noinherit' end
               || ' login password %L connection limit %s', $1::text, $2::text, $3::integer)
 
+-- name: application_role
+-- The statement that creates the one login of an adopted application or, if it exists ($3), sets its password.
+select format(case when $3::boolean then 'alter role %I password %L' else 'create role %I login password %L' end,
+              $1::text, $2::text)
+
+-- name: grant_public_schema
+-- The statement that lets $1 create tables in the schema public; no row if it may. On Azure, the database's owner may not.
+select format('grant usage, create on schema public to %I', $1::text)
+  from pg_namespace n
+ where n.nspname = 'public' and not has_schema_privilege($1::text, n.oid, 'create')
+
 -- name: administer
 -- The statement that lets an administrator who is no superuser, as in Azure, act for a login; no row when that is allowed already.
 select format('grant %I to %I', $1::text, current_user)

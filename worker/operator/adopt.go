@@ -19,6 +19,8 @@ type adoptDatabaseCommand struct {
 	Yes         bool     `help:"Make the changes. Without this flag, the command only prints its plan."`
 	Undo        bool     `help:"Remove Kesita's triggers and schema, and hand the unfinished work back to plain DBOS."`
 
+	CreateDatabase bool `help:"First create the application's login and database, as the administrator of ADMIN_DATABASE_URL. Needs --yes."`
+
 	KeepVersion   bool `help:"Keep the version of unfinished workflows even if it is the SDK's hash of the binary. By default, such workflows go to the next binary that starts."`
 	AssumeStopped bool `help:"Continue although some sessions look like a running DBOS process. Use this only if they are clients, or their workflows will run twice. It also says that the lost workers of earlier releases are gone, so that their triggers are removed at once."`
 }
@@ -34,6 +36,9 @@ func (c adoptDatabaseCommand) Run(ctx context.Context, s *Session) error {
 	if c.Undo && (len(c.Schema)+len(c.Table) > 0 || c.AssumeStopped) {
 		return Refused(errors.New("--undo removes all guards, and takes no --schema, --table or --assume-stopped"))
 	}
+	if c.CreateDatabase && (c.Undo || !c.Yes || s.Getenv(provision.AdminVariable) == "") {
+		return Refused(fmt.Errorf("--create-database needs --yes and %s, and takes no --undo", provision.AdminVariable))
+	}
 	url, err := c.database(s)
 	if err != nil {
 		return err
@@ -42,6 +47,12 @@ func (c adoptDatabaseCommand) Run(ctx context.Context, s *Session) error {
 	if err != nil {
 		return err
 	}
+	// The adoption comes first, because it refuses the database of another application or installation.
+	if s.program.migrateApplication != nil && c.Yes && !c.Undo {
+		if err := s.program.migrateApplication(ctx, url); err != nil {
+			return WithStatus(fmt.Errorf("the database is adopted, but the application's own migration failed: %w", err), ExitFailedWork)
+		}
+	}
 	return s.Print(result)
 }
 
@@ -49,6 +60,9 @@ func (c adoptDatabaseCommand) apply(ctx context.Context, s *Session, url string)
 	adoption := migrate.Adoption{
 		Application: c.Application, Schemas: c.Schema, Tables: c.Table, DryRun: !c.Yes, KeepVersion: c.KeepVersion, AssumeStopped: c.AssumeStopped,
 		Installation: provision.InstallationOf(s.environ),
+	}
+	if c.CreateDatabase {
+		adoption.AdminURL = s.Getenv(provision.AdminVariable)
 	}
 	if c.Undo {
 		bar := s.progress("waiting for the leases of killed workers to end, then undoing")

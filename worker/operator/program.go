@@ -32,6 +32,9 @@ type Program struct {
 	// AnyService is for a program that serves other services too. When none of the variables that it would read is set, it takes the
 	// databases of all variables that look like a service's, such as SHOP_DATABASE_URL.
 	AnyService bool
+
+	// migrateApplication is the argument of HandleCommands.
+	migrateApplication func(ctx context.Context, databaseURL string) error
 }
 
 // globalFlags are the flags of every command.

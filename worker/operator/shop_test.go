@@ -29,6 +29,10 @@ func TestMain(m *testing.M) {
 	if os.Getenv(asTool) != "" {
 		os.Exit(tool().Main(context.Background(), os.Args[1:], os.Environ(), os.Stdin, os.Stdout, os.Stderr))
 	}
+	if migration := os.Getenv(asApplication); migration != "" {
+		applicationMain(migration)
+		return
+	}
 	os.Exit(harness.Main(m))
 }
 

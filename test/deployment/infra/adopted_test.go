@@ -75,7 +75,7 @@ func (s *shop) release(t *testing.T) {
 	t.Helper()
 	binary := filepath.Join(t.TempDir(), "shop")
 	shell(t, s.home, `go build -trimpath -ldflags='-s -w' -o "$BINARY" .`, "CGO_ENABLED=0", "BINARY="+binary)
-	require.NoError(t, s.Release(map[string]staging.Image{"shop": {Program: binary}, "kesita": {Program: program("kesita")}}))
+	require.NoError(t, s.Release(map[string]staging.Image{"shop": {Program: binary}}))
 }
 
 // refusal returns, on one line, the error of an apply that must fail and leave the shop's app as it is.

@@ -1,4 +1,4 @@
-# The second of two states: everything that a release changes. The image kesita adopts the database, and is the console.
+# The second of two states: everything that a release changes. One image is the worker, the migration and the console.
 module "workers" {
   source = "../../../../infra/workers"
 

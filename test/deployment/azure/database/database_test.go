@@ -34,7 +34,7 @@ func TestPublic_IsClosedToADatabasesOwnerUntilTheGuideGrantsIt(t *testing.T) {
 	}}))
 	server := servers.Find("server")
 	administrator := server.URL("administrator", "made-up", "postgres")
-	tables, err := os.ReadFile(root + "examples/shop/schema.sql")
+	tables, err := os.ReadFile(root + "examples/shop/migrations/00001_shipment.sql")
 	require.NoError(t, err)
 
 	said, err := psql(t, administrator, "create role other login password 'made-up'; grant other to current_user; create database other owner other;")
