@@ -96,9 +96,11 @@ linters:
             - {pkg: github.com/kesita/platform/worker/corpus, desc: *generic}
             - {pkg: github.com/kesita/platform/worker/services, desc: *generic}
         worker:
-          files: ["**/worker/**", "${base-path}/internal/**", "!$test", "!**/*test/*.go"]
+          # internal/deploy belongs to the top layer. It is not below cmd, because the tool worker/operator/kesita needs it too.
+          files: ["**/worker/**", "${base-path}/internal/**", "!${base-path}/internal/deploy/**", "!**/worker/operator/kesita/**", "!$test", "!**/*test/*.go"]
           deny:
-            - {pkg: github.com/kesita/platform/cmd, desc: "a team's binary links none of our programs, nor their image and Terraform libraries"}
+            - {pkg: github.com/kesita/platform/cmd, desc: &programs "a team's binary links none of our programs, nor their image and Terraform libraries"}
+            - {pkg: github.com/kesita/platform/internal/deploy, desc: *programs}
         services:
           files: ["**/worker/{product,corpus}/**", "!$test", "!**/*test/*.go"]
           deny:

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/kesita/platform/internal/deploy"
 	corpus "github.com/kesita/platform/worker/corpus/command"
 	"github.com/kesita/platform/worker/operator"
 	product "github.com/kesita/platform/worker/product/command"
@@ -16,10 +17,9 @@ import (
 // Main runs one command and returns the exit status. SIGINT and SIGTERM cancel it; a second one ends the process.
 func Main(ctx context.Context, args, environ []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	purge := operator.Command{Group: product.Group, Name: "purge", Grammar: purgeCommand{}, Help: "Delete all that a tenant has. Needs the owner's login."}
-	release := operator.Command{Group: "Releases", Name: "release", Grammar: releaseCommands{}, Help: "Images that are shipped."}
 	program := operator.Program{
 		Name: "kesita", Services: services.All(), AnyService: true,
-		Commands: slices.Concat(product.All(), []operator.Command{purge}, corpus.All(), []operator.Command{release}),
+		Commands: slices.Concat(product.All(), []operator.Command{purge}, corpus.All(), deploy.Commands()),
 	}
 	return program.Main(ctx, args, environ, stdin, stdout, stderr)
 }

@@ -3,7 +3,9 @@ package release
 import (
 	"cmp"
 	"crypto/ed25519"
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -16,6 +18,9 @@ import (
 
 // EvidenceFile is the signed evidence of a release. It is committed beside the File, so that git revert brings both back.
 const EvidenceFile = "evidence.json"
+
+// NamespaceFile holds the Namespace of a staging root that has no foundation.auto.tfvars.json. kesita release promote writes it.
+const NamespaceFile = "namespace.json"
 
 const evidenceType = "application/vnd.kesita.evidence+json"
 
@@ -108,7 +113,11 @@ type evidenceGate struct {
 
 func (t Tree) gate(platform string, trusted signature.Trusted) (evidenceGate, error) {
 	var file struct{ Foundation staging }
-	if err := read(&file, t.Staging, "foundation.auto.tfvars.json"); err != nil {
+	err := read(&file, t.Staging, "foundation.auto.tfvars.json")
+	if _, missing := os.Stat(filepath.Join(t.Staging, NamespaceFile)); missing == nil && errors.Is(err, fs.ErrNotExist) {
+		err = read(&file.Foundation.Namespace, t.Staging, NamespaceFile)
+	}
+	if err != nil {
 		return evidenceGate{}, fmt.Errorf("find out which deployment is staging: %w", err)
 	}
 	return evidenceGate{platform, file.Foundation, trusted, t.AcceptUnlocatedEvidence}, nil

@@ -53,7 +53,7 @@ type pipeline struct {
 	live  *staging
 }
 
-// setUpPipeline follows the section on Kubernetes in docs/release.md.
+// setUpPipeline follows the section on Kubernetes in docs/release-pipeline.md.
 func (c *kubernetes) setUpPipeline(t *testing.T) *pipeline {
 	p := &pipeline{Repository: actions.New(t, root, filepath.Join(*folder, "kesita"), release.PlatformKubernetes)}
 	p.Copy(t, "modules infra/kubernetes 'environments/kubernetes/*.tf'")
@@ -212,6 +212,6 @@ func (p *pipeline) applyFails(t *testing.T) {
 // It reverts two releases, so that the workers change. The quota does not hinder that, because their ReplicaSet still exists.
 func (p *pipeline) rollBack(t *testing.T) {
 	p.Do(t, "git switch --create rollback\nfor COMMIT in $(git rev-list "+p.first+"..main); do\n"+
-		actions.Block(t, root, "release.md", "git revert")+"done\ngit switch main")
+		actions.Block(t, root, "release-pipeline.md", "git revert")+"done\ngit switch main")
 	p.keepsWorking(t, func() { p.deploy(t, "rollback", 1) })
 }

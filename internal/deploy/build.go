@@ -1,4 +1,4 @@
-package command
+package deploy
 
 import (
 	"context"
@@ -16,21 +16,17 @@ import (
 	"github.com/kesita/platform/worker/operator"
 )
 
-// releaseCommands are about what is shipped.
-type releaseCommands struct {
-	Build releaseBuildCommand `cmd:"" help:"Make images of a source tree: the same tree gives the same digests."`
-	Push  releasePushCommand  `cmd:"" help:"Bring built images to a registry, by digest, with the login of this machine."`
-	Sign  releaseSignCommand  `cmd:"" help:"Sign the report of make verify with KESITA_SIGNING_KEY, as the evidence of a build."`
-	Check releaseCheckCommand `cmd:"" help:"Say whether production's release may be applied: its evidence, its images and its plan. KESITA_TRUSTED_KEYS has the public keys."`
-}
-
 type releaseBuildCommand struct {
 	Source   string   `default:"." type:"path" placeholder:"DIR" help:"Root of the Go module. Default: here."`
 	Version  string   `env:"VERSION" help:"What the programs call themselves. Default: the variable VERSION, else what git describe says."`
 	Revision string   `env:"REVISION" help:"The commit. Default: git's HEAD."`
 	Platform string   `default:"linux/amd64" enum:"linux/amd64,linux/arm64" help:"linux/amd64 or linux/arm64."`
-	Out      string   `required:"" type:"path" placeholder:"DIR" help:"Folder for the result."`
+	Out      string   `type:"path" placeholder:"DIR" help:"Folder for the result. Default: .release, which git is told to ignore."`
+	Registry string   `placeholder:"HOST" help:"Also push the images to this registry, as release push does."`
+	To       string   `type:"path" placeholder:"DIR" help:"Also make the images the release of this Terraform root, such as deploy/staging."`
 	Programs []string `arg:"" optional:"" help:"Folders of the module's cmd; for a main package in its root, the last element of the module's path. Default: all."`
+
+	IgnoreDockerfile bool `help:"Do not follow the module's Dockerfile. The image then holds only the static program."`
 }
 
 // builtRelease is what build prints, and writes to images.json.
@@ -43,6 +39,18 @@ type builtRelease struct {
 
 // Run implements kong's command.
 func (c releaseBuildCommand) Run(ctx context.Context, s *operator.Session) error {
+	if c.To != "" {
+		if err := requireRoot("--to", c.To); err != nil {
+			return err
+		}
+		warnOfOtherPins(s, c.Source, c.To)
+	}
+	if c.Out == "" {
+		c.Out = workFolder
+		if err := errors.Join(os.MkdirAll(c.Out, 0o755), os.WriteFile(filepath.Join(c.Out, ".gitignore"), []byte("*\n"), 0o644)); err != nil {
+			return operator.Refused(err)
+		}
+	}
 	from, err := image.ReadSource(ctx, c.Source, c.Version, c.Revision)
 	if err != nil {
 		return err
@@ -50,8 +58,8 @@ func (c releaseBuildCommand) Run(ctx context.Context, s *operator.Session) error
 	if c.Version != "" && c.Version == os.Getenv("VERSION") {
 		step(s, "the version comes from the variable VERSION; unset it to take the version from git")
 	}
-	step(s, "compile %.12s as version %s; the first time takes minutes", from.Revision, from.Version)
-	built, err := image.Build(ctx, image.Options{Source: from, Platform: c.Platform, Programs: c.Programs, Folder: c.Out})
+	step(s, "compile %s as version %s; the first time takes minutes", shortRevision(from.Revision), from.Version)
+	built, err := image.Build(ctx, image.Options{Source: from, Platform: c.Platform, Programs: c.Programs, Folder: c.Out, IgnoreDockerfile: c.IgnoreDockerfile})
 	if errors.Is(err, image.ErrNoProgram) {
 		return operator.Refused(err)
 	} else if err != nil {
@@ -61,6 +69,16 @@ func (c releaseBuildCommand) Run(ctx context.Context, s *operator.Session) error
 	if err := done.save(c.Out, c.Source); err != nil {
 		return err
 	}
+	if c.Registry != "" {
+		if _, err := done.push(ctx, s, c.Out, c.Registry, nil); err != nil {
+			return err
+		}
+	}
+	if c.To != "" {
+		if err := done.digests(c.Source).Write(c.To); err != nil {
+			return err
+		}
+	}
 	return s.Print(done)
 }
 
@@ -69,6 +87,10 @@ func (r builtRelease) save(folder, source string) error {
 	if err != nil {
 		return fmt.Errorf("write digests: %w", err)
 	}
+	return errors.Join(os.WriteFile(filepath.Join(folder, "images.json"), append(text, '\n'), 0o644), r.digests(source).Write(folder))
+}
+
+func (r builtRelease) digests(source string) release.Digests {
 	digests := release.Digests{}
 	for name, built := range r.Images {
 		digests[name] = built.Digest
@@ -76,7 +98,7 @@ func (r builtRelease) save(folder, source string) error {
 	if isOwnModule(source) {
 		delete(digests, "provider") // the stand-in for a summary provider, which no environment on Azure runs
 	}
-	return errors.Join(os.WriteFile(filepath.Join(folder, "images.json"), append(text, '\n'), 0o644), digests.Write(folder))
+	return digests
 }
 
 // isOwnModule says whether a source tree is Kesita's repository or a fork of it: one that builds this program.

@@ -1,4 +1,4 @@
-package command
+package deploy
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kesita/platform/cmd/kesita/release"
@@ -14,11 +15,6 @@ import (
 	"github.com/kesita/platform/internal/variables"
 	"github.com/kesita/platform/worker/operator"
 )
-
-// step tells of a step of a release: a line for each, a terminal is not needed.
-func step(s *operator.Session, format string, arguments ...any) {
-	_, _ = fmt.Fprintf(s.Stderr, "release: "+format+"\n", arguments...)
-}
 
 func signingKey(s *operator.Session) (ed25519.PrivateKey, error) {
 	key, err := signature.ParseKey(s.Getenv(variables.SigningKey))
@@ -30,7 +26,7 @@ func signingKey(s *operator.Session) (ed25519.PrivateKey, error) {
 
 type releaseSignCommand struct {
 	From   string `required:"" type:"path" placeholder:"DIR" help:"Folder that release build wrote. It gets evidence.json."`
-	Report string `default:".release/report.json" type:"path" placeholder:"FILE" help:"What make verify wrote. Default: .release/report.json."`
+	Report string `default:".release/report.json" type:"path" placeholder:"FILE" help:"What the staging test wrote. Default: .release/report.json."`
 }
 
 // Run implements kong's command.
@@ -92,7 +88,7 @@ func (v releaseVerdict) WriteText(out io.Writer) {
 		return
 	}
 	e := v.Evidence
-	_, _ = fmt.Fprintf(out, "passed\t%d tests of %.12s, at %s\n", len(e.Passed), operator.Printable(e.Revision), e.Finished.Format(time.RFC3339))
+	_, _ = fmt.Fprintf(out, "passed\t%d tests of %s, at %s\n", len(e.Passed), operator.Printable(shortRevision(e.Revision)), e.Finished.Format(time.RFC3339))
 	switch {
 	case e.Platform == release.PlatformKubernetes:
 		_, _ = fmt.Fprintf(out, "against\tKubernetes\nnamespace\t%s (%s)\n", operator.Printable(e.Namespace.Name), operator.Printable(e.Namespace.UID))
@@ -104,4 +100,10 @@ func (v releaseVerdict) WriteText(out io.Writer) {
 	for _, name := range slices.Sorted(maps.Keys(e.Digests)) {
 		_, _ = fmt.Fprintf(out, "%s\t%s\n", name, e.Digests[name])
 	}
+}
+
+// shortRevision abbreviates a commit's hash, and keeps the mark of uncommitted changes.
+func shortRevision(revision string) string {
+	commit := strings.TrimSuffix(revision, "-dirty")
+	return fmt.Sprintf("%.12s%s", commit, revision[len(commit):])
 }

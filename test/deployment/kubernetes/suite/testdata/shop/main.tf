@@ -1,6 +1,6 @@
-# The image shop is the worker. The image kesita adopts the database, and is the console. Kesita's docs/kubernetes.md says how to apply this.
+# A root that is written by hand, for a namespace and Secrets that exist already.
 module "workers" {
-  source = "../../../infra/kubernetes"
+  source = "../../../../../../infra/kubernetes"
 
   services = {
     shop = {

@@ -1,7 +1,8 @@
-package command
+package deploy
 
 import (
 	"context"
+	"crypto/ed25519"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,13 +25,9 @@ type releasePushCommand struct {
 
 // Run implements kong's command.
 func (c releasePushCommand) Run(ctx context.Context, s *operator.Session) error {
-	text, err := os.ReadFile(filepath.Join(c.From, "images.json"))
+	built, err := readBuild(c.From)
 	if err != nil {
-		return operator.Refused(fmt.Errorf("no build: %w; kesita release build --out makes one", err))
-	}
-	var built builtRelease
-	if err := json.Unmarshal(text, &built); err != nil {
-		return operator.Refused(fmt.Errorf("read images.json: %w", err))
+		return operator.Refused(err)
 	}
 	if len(c.Programs) > 0 {
 		maps.DeleteFunc(built.Images, func(name string, _ image.Built) bool { return !slices.Contains(c.Programs, name) })
@@ -40,25 +37,46 @@ func (c releasePushCommand) Run(ctx context.Context, s *operator.Session) error 
 			}
 		}
 	}
-	key, err := signingKey(s)
-	if c.Sign && err != nil {
-		return err
-	}
-	step(s, "push %s to %s", slices.Sorted(maps.Keys(built.Images)), c.Registry)
-	pushed, err := image.Push(ctx, c.From, built.Images, c.Registry)
-	if errors.Is(err, image.ErrRegistry) {
-		return operator.Refused(err)
-	} else if err != nil {
-		return err
-	}
+	var key ed25519.PrivateKey
 	if c.Sign {
-		for _, reference := range pushed {
-			if err := image.Sign(ctx, c.From, reference, key); err != nil {
-				return err
-			}
+		if key, err = signingKey(s); err != nil {
+			return err
 		}
 	}
+	pushed, err := built.push(ctx, s, c.From, c.Registry, key)
+	if err != nil {
+		return err
+	}
 	return s.Print(pushedRelease{Version: built.Version, Revision: built.Revision, Images: pushed})
+}
+
+func readBuild(folder string) (built builtRelease, err error) {
+	text, err := os.ReadFile(filepath.Join(folder, "images.json"))
+	if err != nil {
+		return built, fmt.Errorf("no build: %w; kesita release build --out makes one", err)
+	}
+	if err := json.Unmarshal(text, &built); err != nil {
+		return built, fmt.Errorf("read images.json: %w", err)
+	}
+	return built, nil
+}
+
+// push brings the images from their folder to a registry, signs them unless key is nil, and returns their references.
+func (r builtRelease) push(ctx context.Context, s *operator.Session, folder, registry string, key ed25519.PrivateKey) (map[string]string, error) {
+	step(s, "push %s to %s", slices.Sorted(maps.Keys(r.Images)), registry)
+	pushed, err := image.Push(ctx, folder, r.Images, registry)
+	if errors.Is(err, image.ErrRegistry) {
+		return nil, operator.Refused(err)
+	}
+	if err != nil || key == nil {
+		return pushed, err
+	}
+	for _, reference := range pushed {
+		if err := image.Sign(ctx, folder, reference, key); err != nil {
+			return nil, err
+		}
+	}
+	return pushed, nil
 }
 
 // pushedRelease says where each image is.

@@ -1,6 +1,6 @@
-# One image is the worker, the migration and the console. Kesita's docs/kubernetes.md says how to apply this.
+# A root that is written by hand, for a namespace and Secrets that exist already.
 module "workers" {
-  source = "../../../infra/kubernetes"
+  source = "../../../../../../infra/kubernetes"
 
   services = {
     invoices = {

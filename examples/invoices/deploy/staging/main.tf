@@ -1,0 +1,39 @@
+# The namespace and its Secrets. No password reaches the state.
+module "foundation" {
+  source = "../../../../modules/kubernetes_foundation"
+
+  name          = "invoices"
+  namespace     = "invoices-staging"
+  administrator = "postgres"
+  services      = { invoices = { secrets = ["MAIL_URL"] } }
+  secret_values = var.secrets
+}
+
+# The migration, the workers, the console and the alerts. Terraform silently drops a misspelt member, so compare new ones with
+# https://github.com/kesita/platform/blob/main/infra/kubernetes/README.md
+module "workers" {
+  source = "../../../../infra/kubernetes"
+
+  services = {
+    invoices = {
+      image                 = "invoices"
+      replicas              = { min = 2 }
+      replay_check          = true
+      expose                = {} # a Service for your own routes
+      environment_variables = {}
+    }
+  }
+
+  foundation = merge(module.foundation.foundation, {
+    registry = { login_server = "registry.example.com/acme" }
+    database = merge(module.foundation.database, { host = "postgres.example.com", connections = 400 })
+    services = { invoices = merge(module.foundation.services.invoices, { database = "invoices_staging" }) }
+
+    ephemeral_storage       = "1Gi"
+    share_process_namespace = true # lets the staging test kill and freeze a worker
+  })
+
+  release          = var.release
+  start_seconds    = 120 # the apply fails if a new pod is not ready by then
+  runbook_base_url = "https://github.com/kesita/platform/blob/main/docs/runbooks"
+}

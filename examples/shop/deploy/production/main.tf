@@ -1,0 +1,47 @@
+# The namespace and its Secrets. No password reaches the state.
+module "foundation" {
+  source = "../../../../modules/kubernetes_foundation"
+
+  name          = "shop"
+  namespace     = "shop-production"
+  services      = { shop = { secrets = ["PARTNER_URL"], existing_logins = ["owner"] } }
+  secret_values = var.secrets
+}
+
+# The migration, the workers, the console and the alerts. Terraform silently drops a misspelt member, so compare new ones with
+# https://github.com/kesita/platform/blob/main/infra/kubernetes/README.md
+module "workers" {
+  source = "../../../../infra/kubernetes"
+
+  services = {
+    shop = {
+      image                 = "shop"
+      replicas              = { min = 2 }
+      replay_check          = true
+      expose                = {} # a Service for your own routes
+      environment_variables = {}
+      extra_connections     = 10 # the size of your own pools
+
+      adopted = {
+        application           = "shop"
+        create_database       = false
+        port                  = 3000
+        database_url_variable = "SHOP_DB"
+        metrics_path          = "/internal/metrics"
+        health                = { startup = "/internal/health/startup", liveness = "/internal/health/live", readiness = "/internal/health/ready" }
+      }
+    }
+  }
+
+  foundation = merge(module.foundation.foundation, {
+    registry = { login_server = "registry.example.com/acme" }
+    database = merge(module.foundation.database, { host = "postgres.example.com", connections = 400 })
+    services = { shop = merge(module.foundation.services.shop, { database = "shop", logins = { owner = "shop" } }) }
+
+    ephemeral_storage = "1Gi"
+  })
+
+  release          = var.release
+  start_seconds    = 120 # the apply fails if a new pod is not ready by then
+  runbook_base_url = "https://github.com/kesita/platform/blob/main/docs/runbooks"
+}
