@@ -1,4 +1,4 @@
-# What main says about production is planned, checked, approved and applied: docs/release.md.
+# What main says about production is planned, checked, approved and applied: docs/release-pipeline.md.
 name: production
 
 on:
@@ -47,11 +47,8 @@ jobs:
           logins: ${{ vars.PRODUCTION_REGISTRY }}
       - run: |
           [ "$PLATFORM" = kubernetes ] || az acr login --name "${REGISTRY%%.*}"
-          terraform -chdir="$WORKERS" init -input=false -backend-config=backend.hcl
-          terraform -chdir="$WORKERS" plan -input=false -lock-timeout=30m -out=plan
-          terraform -chdir="$WORKERS" show -json plan >plan.json
-          terraform -chdir="$WORKERS" show -no-color plan | sed 's/^/    /' >>"$GITHUB_STEP_SUMMARY"
-      - run: kesita release check --plan plan.json --registry "$REGISTRY"
+          kesita release promote --only plan --registry "$REGISTRY" --production "$WORKERS" |
+            sed 's/^/    /' | tee -a "$GITHUB_STEP_SUMMARY"
       - run: printf '\nTo approve this plan, run the workflow production with the ID %s\n' "$GITHUB_RUN_ID" >>"$GITHUB_STEP_SUMMARY"
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with: { name: plan, path: "${{ env.WORKERS }}/plan", retention-days: 7 }

@@ -1,4 +1,4 @@
-# A pull request that changes production's workers gets its plan as a comment, and the required check: docs/release.md.
+# A pull request that changes production's workers gets its plan as a comment, and the required check: docs/release-pipeline.md.
 name: review
 
 # Without a filter of paths: other pull requests would wait for the required check for ever.

@@ -1,4 +1,4 @@
-# A merge is built, deployed to staging, tested there and proposed for production: docs/release.md.
+# A merge is built, deployed to staging, tested there and proposed for production: docs/release-pipeline.md.
 name: staging
 
 on:
@@ -21,7 +21,7 @@ env:
   WORKERS: ${{ vars.PLATFORM == 'kubernetes' && 'environments/kubernetes/staging' || 'environments/staging/workers' }}
 
 jobs:
-  # Once, for both environments. A repository that has no deployment skips everything.
+  # A repository that has no deployment skips everything.
   build:
     if: ${{ vars.STAGING_REGISTRY != '' }}
     runs-on: ubuntu-latest
@@ -43,15 +43,13 @@ jobs:
           registries: ${{ secrets.DOCKER_CONFIG_FILE }}
           aws-role: ${{ vars.AWS_ROLE_ARN }}
           aws-region: ${{ vars.AWS_REGION }}
-          logins: ${{ vars.STAGING_REGISTRY }} ${{ vars.PRODUCTION_REGISTRY }}
+          logins: ${{ vars.STAGING_REGISTRY }}
       - env:
           KESITA_SIGNING_KEY: ${{ secrets.KESITA_SIGNING_KEY }}
-          REGISTRIES: ${{ vars.STAGING_REGISTRY }} ${{ vars.PRODUCTION_REGISTRY }}
+          REGISTRY: ${{ vars.STAGING_REGISTRY }}
         run: |
-          for registry in $REGISTRIES; do
-            [ "$PLATFORM" = kubernetes ] || az acr login --name "${registry%%.*}"
-            kesita release push --from release --registry "$registry" --sign
-          done
+          [ "$PLATFORM" = kubernetes ] || az acr login --name "${REGISTRY%%.*}"
+          kesita release push --from release --registry "$REGISTRY" --sign
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with: { name: release, path: release/release.auto.tfvars.json }
 
@@ -106,13 +104,14 @@ jobs:
           aws-role: ${{ vars.AWS_ROLE_ARN }}
           aws-region: ${{ vars.AWS_REGION }}
       - env:
+          ALERTS: ${{ vars.VERIFY_ALERTS }}
           SOURCE: ${{ vars.VERIFY_SOURCE }}
         run: |
           cp release/release.auto.tfvars.json "$WORKERS"
           if [ "$PLATFORM" = kubernetes ]; then
-            make kubernetes KUBECONFIG="$KUBE_CONFIG_PATH" DEPLOYED=1
+            make kubernetes KUBECONFIG="$KUBE_CONFIG_PATH" DEPLOYED=1 ALERTS="$ALERTS"
           else
-            make verify
+            make verify ALERTS="$ALERTS"
           fi
       - uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
         with: { name: report, path: .release/report.json, include-hidden-files: true }
@@ -120,27 +119,43 @@ jobs:
   propose:
     needs: [verify]
     runs-on: ubuntu-latest
-    timeout-minutes: 20
+    timeout-minutes: 40
     environment: signing
+    permissions: { contents: read, id-token: write }
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with: { fetch-depth: 0, persist-credentials: false }
       - uses: ./.github/actions/tools
-      - uses: actions/download-artifact@634f93cb2916e3fdff6788551b99b062d0335ce0 # v5.0.0
-        with: { name: release, path: release }
+      # The same commit gives the same digests. An artifact would not do, because the job that runs tests could replace it.
+      - run: kesita release build --out release
       - uses: actions/download-artifact@634f93cb2916e3fdff6788551b99b062d0335ce0 # v5.0.0
         with: { name: report, path: .release }
+      - uses: ./.github/actions/azure
+        if: ${{ vars.PLATFORM != 'kubernetes' }}
+        with: { variables: "${{ toJSON(vars) }}" }
+      - uses: ./.github/actions/kubernetes
+        if: ${{ vars.PLATFORM == 'kubernetes' }}
+        with:
+          kubeconfig: ${{ secrets.KUBECONFIG_FILE }}
+          registries: ${{ secrets.DOCKER_CONFIG_FILE }}
+          aws-role: ${{ vars.AWS_ROLE_ARN }}
+          aws-region: ${{ vars.AWS_REGION }}
+          logins: ${{ vars.PRODUCTION_REGISTRY }}
+      # The workflow production does the other half of the promotion, so that no job has both the key and the state.
       - env:
           KESITA_SIGNING_KEY: ${{ secrets.KESITA_SIGNING_KEY }}
-        run: kesita release sign --from release | sed 's/^/    /' | tee .release/summary
+          REGISTRY: ${{ vars.PRODUCTION_REGISTRY }}
+        run: |
+          [ "$PLATFORM" = kubernetes ] || az acr login --name "${REGISTRY%%.*}"
+          git switch --force-create release refs/remotes/origin/main
+          kesita release promote --only sign --from release --registry "$REGISTRY" --production "${WORKERS/staging/production}" |
+            sed 's/^/    /' | tee .release/summary
       # Not with the job's own token: its pull requests start no checks. A newer release replaces one that still waits.
       - env:
           GH_TOKEN: ${{ secrets.RELEASE_TOKEN }}
         run: |
-          title="environments: release $(git rev-parse --short=12 HEAD)"
-          git switch --force-create release refs/remotes/origin/main
+          title="environments: release ${GITHUB_SHA:0:12}"
           cp release/release.auto.tfvars.json "$WORKERS"
-          cp release/release.auto.tfvars.json release/evidence.json "${WORKERS/staging/production}"
           git add environments
           git -c user.name=kesita -c user.email=kesita@users.noreply.github.com commit --message "$title"
           gh auth setup-git

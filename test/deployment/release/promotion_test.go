@@ -60,7 +60,7 @@ func TestAReleaseGoesFromAMergeToProductionAndBack(t *testing.T) {
 		require.Error(t, err)
 		require.Contains(t, said, "Saved plan is stale")
 	})
-	p.Do(t, "COMMIT=HEAD\n"+actions.Block(t, source, "release.md", "git revert"))
+	p.Do(t, "COMMIT=HEAD\n"+actions.Block(t, source, "release-pipeline.md", "git revert"))
 	t.Run("AnApprovalOfAnOlderCommitAppliesNothing", func(t *testing.T) {
 		_, said, err := p.Approve(t, applied)
 		require.Error(t, err)

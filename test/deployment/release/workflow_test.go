@@ -38,6 +38,7 @@ func TestNoJobThatRunsTestsOrTerraformHasTheSigningKey(t *testing.T) {
 	for _, j := range jobs(t) {
 		if j.environment == "signing" {
 			require.NotRegexp(t, `make |go test|\.ci/run|terraform `, j.text, j.name)
+			require.Equal(t, strings.Count(j.text, "release promote"), strings.Count(j.text, "release promote --only sign"), j.name)
 		} else {
 			// The credentials of the job's own environment take the place of Azure's federated identity.
 			text := strings.NewReplacer("secrets.KUBECONFIG_FILE", "", "secrets.DOCKER_CONFIG_FILE", "").Replace(j.text)
@@ -69,7 +70,7 @@ func TestProductionIsAppliedAfterItsCommitAndFromTheCheckedPlan(t *testing.T) {
 	w := actions.ReadWorkflow(t, source, "production")
 	require.Contains(t, w.Jobs["plan"].If, "&& inputs.approve == ''", "an approval makes no second plan")
 	require.Equal(t, "${{ inputs.approve != '' }}", w.Jobs["apply"].If, "a push only plans")
-	require.Contains(t, fmt.Sprint(w.Jobs["plan"]), "kesita release check")
+	require.Contains(t, fmt.Sprint(w.Jobs["plan"]), "kesita release promote --only plan")
 }
 
 // A job that GitHub cancels prints no reason, and leaves the state locked.
@@ -96,7 +97,7 @@ func TestGitIgnoresNoFileThatAWorkflowNeeds(t *testing.T) {
 
 func TestThePageNamesAllThatTheWorkflowsNeed(t *testing.T) {
 	t.Parallel()
-	page := read(t, source, "docs/release.md")
+	page := read(t, source, "docs/release-pipeline.md")
 	for _, name := range []string{"workflows/staging", "workflows/review", "workflows/production", "actions/azure/action"} {
 		for _, found := range regexp.MustCompile(`(?: vars\.| secrets\.|variables\)\.| environment: )([\w-]+)`).FindAllStringSubmatch(read(t, source, ".github", name+".yml"), -1) {
 			require.Contains(t, page, "`"+found[1]+"`")

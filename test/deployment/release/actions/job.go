@@ -44,6 +44,7 @@ func (r *Repository) Try(t *testing.T, name, branch string) (folder, said string
 	j.variables = []string{
 		"KUBECONFIG=" + os.DevNull, "KUBE_CONFIG_PATH=", "DOCKER_CONFIG=" + j.temporary, "origin=" + r.Root, "ref=" + branch,
 		"RUNNER_TEMP=" + j.temporary, "GITHUB_ENV=" + j.temporary + "/env", "GITHUB_OUTPUT=/dev/stdout", "GITHUB_STEP_SUMMARY=" + r.Kept + "/summary",
+		"GITHUB_SHA=" + strings.TrimSpace(r.Do(t, "git rev-parse "+branch)),
 		"GITHUB_REPOSITORY=acme/shop", "GITHUB_RUN_ID=" + r.LastRun(), "GITHUB_ACTION_PATH=" + filepath.Join(r.checkout, kubernetesAction),
 	}
 	Write(t, "", j.temporary, "env")

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Repository is a repository on GitHub, with the settings that docs/release.md asks for.
+// Repository is a repository on GitHub, with the settings that docs/release-pipeline.md asks for.
 type Repository struct {
 	// Root is the repository. Kept has the artifacts, the file summary with those of all runs, and the file gh with what gh was told.
 	Root, Kept string
@@ -62,9 +62,18 @@ func New(t *testing.T, checkout, kesita, platform string) *Repository {
 		r.Secrets["review"]["DOCKER_CONFIG_FILE"], r.Secrets["production-plan"]["DOCKER_CONFIG_FILE"] = pull, pull
 		Write(t, pull, r.Kept, "docker/config.json")
 	}
-	r.Values["vars.KESITA_TRUSTED_KEYS"] = r.Do(t, Block(t, checkout, "release.md", "openssl"))
+	r.Values["vars.KESITA_TRUSTED_KEYS"] = r.Do(t, Block(t, checkout, "release-pipeline.md", "openssl"))
 	r.Secrets["signing"]["KESITA_SIGNING_KEY"] = Read(t, r.Root, "key.pem")
 	return r
+}
+
+// Open returns an existing repository that has workflows of its own. Its commands get the variables in environ.
+func Open(t *testing.T, root string, environ []string) *Repository {
+	kept := t.TempDir()
+	return &Repository{
+		Root: root, Kept: kept, checkout: root, Env: append([]string{"KEPT=" + kept}, environ...),
+		Values: map[string]string{}, Secrets: map[string]map[string]string{},
+	}
 }
 
 func login(user, host string) string {
