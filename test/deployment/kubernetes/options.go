@@ -19,7 +19,7 @@ import (
 // options are the variables of make kubernetes. Messages name them as make does.
 type options struct {
 	kubeconfig, registry, load, only string
-	deployed, serve                  bool
+	deployed, serve, guide           bool
 	part                             part
 	// asked names a team's own staging.
 	asked request.Request
@@ -34,6 +34,7 @@ func parse(args []string, usage io.Writer) (o options, err error) {
 	flags.StringVar(&o.only, "only", "", "run only the scenarios whose names match this regular expression")
 	flags.BoolVar(&o.deployed, "deployed", false, "test the staging that is already deployed in the named cluster")
 	flags.BoolVar(&o.serve, "serve", false, "only start a cluster, and keep it until Ctrl-C")
+	flags.BoolVar(&o.guide, "guide", false, "with -serve: follow docs/kubernetes.md in the cluster, and then end")
 	flags.StringVar((*string)(&o.part), "part", string(staging), "the part of the suite: kubernetes, pipeline or autoscaling")
 	o.asked.Declare(flags)
 	if err := flags.Parse(args); err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/kesita/platform/test/deployment/providers/mirror"
 )
 
-// serve keeps a cluster with a registry and a database until it is interrupted.
+// serve keeps a cluster with a registry and a database until it is interrupted, or until the guide's test has run in it.
 func serve(ctx context.Context, o options) (err error) {
 	r, err := newRun(o)
 	if err != nil {
@@ -21,6 +21,9 @@ func serve(ctx context.Context, o options) (err error) {
 	shell, err := r.furnish(ctx)
 	if err != nil {
 		return err
+	}
+	if o.guide {
+		return r.followGuide(ctx, shell)
 	}
 	say(`the cluster runs until you press Ctrl-C. In another terminal, you can:
 

@@ -44,7 +44,7 @@ ln -s "$PWD/bin/kubectl" guide/kubectl
 	# shellcheck disable=SC2016 # the script expands these when it runs
 	printf 'export PATH=%q:"$PATH"\n[ $# -gt 0 ] || set -- "${SHELL:-bash}"\n' "$PWD/guide"
 	printf 'export %q\n' "KUBECONFIG=$PWD/kubeconfig" "KUBE_CONFIG_PATH=$PWD/kubeconfig" "TF_CLI_CONFIG_FILE=$2" 'NO_PROXY=*' \
-		"KESITA=file://$3" "REGISTRY=$registry:5000/guide" "DATABASE_HOST=$database" "DATABASE_PASSWORD=$password" "DATABASE_CA=$PWD/database.pem"
+		"KESITA=file://$3" CONTEXT=kesita-test "REGISTRY=$registry:5000/guide" "DATABASE_HOST=$database" "DATABASE_PASSWORD=$password" "DATABASE_CA=$PWD/database.pem"
 	printf 'exec %q --net --target %d "$@"\n' "$PWD/bin/nsenter" "$(cat pid)"
 } >shell
 chmod +x shell
