@@ -74,18 +74,23 @@ linters:
       rules:
         # Packages below test, and those named ...test, bring test libraries along.
         production:
-          files: ["**/cmd/**", "**/worker/**", "**/coordination/**", "${base-path}/internal/**", "!$test", "!**/*test/*.go"]
+          files: ["**/cmd/**", "**/worker/**", "**/coordination/**", "${base-path}/internal/**", "!**/internal/verify/**", "!$test", "!**/*test/*.go"]
           deny:
             - {pkg: github.com/kesita/platform/test, desc: production code uses no test code}
             - {pkg: github.com/stretchr/testify, desc: production code uses no test code}
             - {pkg: github.com/kesita/platform/docs, desc: programs build without the documentation}
+        # A team's staging test imports these. They stand above all three layers.
+        verify:
+          files: ["**/{infra,internal}/verify/**", "!$test"]
+          deny:
+            - {pkg: github.com/kesita/platform/test, desc: a team's test needs none of ours}
         coordination:
           files: ["**/coordination/**", "!$test"]
           deny:
             - {pkg: github.com/kesita/platform/worker, desc: other teams import coordination without our workers}
             - {pkg: github.com/kesita/platform/cmd, desc: other teams import coordination without our programs}
         shared:
-          files: ["${base-path}/internal/**", "!$test"]
+          files: ["${base-path}/internal/**", "!**/internal/verify/**", "!$test"]
           deny:
             - {pkg: github.com/kesita/platform/coordination, desc: "coordination and the workers both stand on these packages; pass the value in"}
         # The platform knows no service. worker/services is the list of ours, for cmd. A new package is generic unless it is named here.
@@ -96,7 +101,7 @@ linters:
             - {pkg: github.com/kesita/platform/worker/corpus, desc: *generic}
             - {pkg: github.com/kesita/platform/worker/services, desc: *generic}
         worker:
-          files: ["**/worker/**", "${base-path}/internal/**", "!$test", "!**/*test/*.go"]
+          files: ["**/worker/**", "${base-path}/internal/**", "!**/internal/verify/**", "!$test", "!**/*test/*.go"]
           deny:
             - {pkg: github.com/kesita/platform/cmd, desc: "a team's binary links none of our programs, nor their image and Terraform libraries"}
         services:
@@ -336,6 +341,9 @@ linters:
         linters: [forbidigo]
         text: os\.Exit
       - path: ^coordination/(workflow/|monitor/|(own|services)\.go|internal/replay/proof\.go|internal/undocumented/sandbox\.go)
+        linters: [forbidigo]
+        text: starts workflows
+      - path: ^internal/verify/suite/service\.go$
         linters: [forbidigo]
         text: starts workflows
       - path: ^worker/corpus/source/bucket\.go$

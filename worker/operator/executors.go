@@ -24,9 +24,10 @@ import (
 var queries sqlfile.Queries
 
 type executorsCommands struct {
-	List   executorsCommand `cmd:"" default:"withargs" help:"List the leases of the workers, the most recently renewed first."`
-	Revoke revokeCommand    `cmd:"" help:"Revoke a worker's lease, so that other workers take over its workflows. Needs the owner's login."`
-	Adopt  adoptCommand     `cmd:"" help:"Have the workers take over the workflows of an executor ID that never had a lease. Needs the owner's login."`
+	List   executorsCommand       `cmd:"" default:"withargs" help:"List the leases of the workers, the most recently renewed first."`
+	Revoke revokeCommand          `cmd:"" help:"Revoke a worker's lease, so that other workers take over its workflows. Needs the owner's login."`
+	Adopt  adoptCommand           `cmd:"" help:"Have the workers take over the workflows of an executor ID that never had a lease. Needs the owner's login."`
+	Signal executorsSignalCommand `cmd:"" hidden:"" help:"Send a signal to the worker in this container."`
 }
 
 type executorsCommand struct {

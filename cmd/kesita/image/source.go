@@ -21,7 +21,8 @@ type Source struct {
 }
 
 // ReadSource asks git for the version and the revision that are not given. The revision is the last commit that changed
-// more than which release runs, so that a commit of digests alone makes no other images; the version is what git describe
+// more than the files that a release and terraform init write,
+// so that a commit of digests alone makes no other images; the version is what git describe
 // says of it. Changes that are not committed add -dirty to both. A tree without git is (devel), of an unknown revision.
 func ReadSource(ctx context.Context, folder, version, revision string) (Source, error) {
 	git := func(args ...string) (string, error) {
@@ -30,7 +31,10 @@ func ReadSource(ctx context.Context, folder, version, revision string) (Source, 
 		out, err := command.Output()
 		return strings.TrimSpace(string(out)), err
 	}
-	paths := []string{".", ":!*/release.auto.tfvars.json", ":!environments/*/evidence.json", ":!*/workers/evidence.json"}
+	paths := []string{"."}
+	for _, written := range []string{"release.auto.tfvars.json", "evidence.json", "namespace.json", ".terraform.lock.hcl", ".release/**"} {
+		paths = append(paths, ":(exclude,glob)**/"+written)
+	}
 	last, err := git(append([]string{"log", "-1", "--format=%H %ct", "--"}, paths...)...)
 	if err != nil || last == "" {
 		return Source{folder, cmp.Or(version, "(devel)"), cmp.Or(revision, "unknown"), time.Unix(0, 0).UTC()}, ctx.Err()

@@ -48,6 +48,9 @@ type Evidence struct {
 	Database string `json:"database"`
 	// Digests are those that the platform reported, before and after the tests.
 	Digests Digests `json:"digests"`
+	// NotDeployed names the images that were built with the release, but did not run in staging.
+	// Production may not run them.
+	NotDeployed []string `json:"not_deployed,omitempty"`
 	// Revision is the commit of the suite and the Terraform configuration.
 	Revision string `json:"revision"`
 	// Passed has every test of the suite; one that failed or did not run is false.
@@ -76,8 +79,17 @@ func Sign(report, folder string, key ed25519.PrivateKey) (Verdict, error) {
 	return v, os.WriteFile(filepath.Join(folder, EvidenceFile), append(sealed, '\n'), 0o644)
 }
 
+// deployed returns the images of a release, without those that the evidence names as not deployed.
+func (v *Verdict) deployed(digests Digests) Digests {
+	digests = maps.Clone(digests)
+	for _, name := range v.Evidence.NotDeployed {
+		delete(digests, name)
+	}
+	return digests
+}
+
 func (v *Verdict) checkResult(digests Digests) {
-	if len(digests) == 0 || !maps.Equal(v.Evidence.Digests, digests) {
+	if deployed := v.deployed(digests); len(deployed) == 0 || !maps.Equal(v.Evidence.Digests, deployed) {
 		v.refuse("evidence-digests", "the tests ran with %v, and the release is %v", v.Evidence.Digests, digests)
 	}
 	if len(v.Evidence.Passed) == 0 {

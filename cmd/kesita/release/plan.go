@@ -125,6 +125,7 @@ func (v *Verdict) checkPlans(tree Tree, platform string, digests Digests, plans 
 			if c.Mode != "managed" {
 				continue
 			}
+			r.checkNotDeployed(c)
 			if err := errors.Join(r.azureChange(c), cluster.change(c)); err != nil {
 				return nil, fmt.Errorf("read %s in %s: %w", c.Address, p.file, err)
 			}
@@ -145,6 +146,16 @@ func holdsData(resourceType string) bool {
 		"aws_db_instance", "aws_rds_cluster", "google_sql_database_instance", "google_sql_database",
 		"google_alloydb_cluster", "postgresql_database",
 	}, resourceType)
+}
+
+// checkNotDeployed refuses a resource of any type that names an image which staging did not run.
+func (r review) checkNotDeployed(c change) {
+	for _, name := range r.Evidence.NotDeployed {
+		reference := regexp.MustCompile(`/` + regexp.QuoteMeta(name) + `(:[^/@"]+)?@sha256:`)
+		if reference.Match(c.Change.After) {
+			r.refuse("plan-digests", "%s: the image %s was built, but did not run in staging", c.Address, name)
+		}
+	}
 }
 
 // checkImages requires that all images are named by digests, and that the first is of the release.
@@ -202,8 +213,9 @@ func (r review) checkProbes(address, startup, liveness, readiness string) {
 // checkImagesRun refuses plans that lack a worker of the release.
 func (r review) checkImagesRun() {
 	for _, name := range slices.Sorted(maps.Keys(r.digests)) {
-		onlyHelps := name == tool || r.helpers[name] > 0 && r.needWorker[name] == 0
-		if r.workers[name] == 0 && !onlyHelps {
+		accountedFor := r.helpers[name] > 0 || slices.Contains(r.Evidence.NotDeployed, name)
+		needsNoWorker := name == tool || accountedFor && r.needWorker[name] == 0
+		if r.workers[name] == 0 && !needsNoWorker {
 			r.refuse("plan-replicas", "no app would run %s", name)
 		}
 	}

@@ -118,7 +118,7 @@ func (t Tree) Check(ctx context.Context, registry string, plans []string, truste
 		return v, err
 	}
 	v.checkEvidence(t, gate, digests)
-	for _, name := range slices.Sorted(maps.Keys(digests)) {
+	for _, name := range slices.Sorted(maps.Keys(v.deployed(digests))) {
 		v.checkSigned(ctx, registry, name, digests[name], trusted)
 	}
 	kept, err := v.checkPlans(t, platform, digests, planned)

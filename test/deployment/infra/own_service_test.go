@@ -9,6 +9,7 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,11 +17,10 @@ import (
 
 	"github.com/kesita/platform/cmd/kesita/image"
 	built "github.com/kesita/platform/cmd/kesita/release"
+	"github.com/kesita/platform/infra/verify"
 	"github.com/kesita/platform/test/deployment/azure"
 	"github.com/kesita/platform/test/deployment/azure/catalog"
 	"github.com/kesita/platform/test/deployment/azure/staging"
-	"github.com/kesita/platform/test/deployment/verify/containerapps"
-	"github.com/kesita/platform/test/deployment/verify/request"
 	"github.com/kesita/platform/test/deployment/verify/scenario"
 )
 
@@ -45,7 +45,7 @@ func TestOwnService_IsDeployedAloneFromItsRepository(t *testing.T) {
 		default: // a step may run twice
 		}
 		select {
-		case <-time.After(3 * time.Second): // lets make verify find a workflow that is running
+		case <-time.After(3 * time.Second): // lets the verification find a workflow that is running
 		case <-r.Context().Done():
 		}
 	})))
@@ -79,27 +79,35 @@ func TestOwnService_IsDeployedAloneFromItsRepository(t *testing.T) {
 	})
 	t.Run("ItsConsoleHasTheLoginsOfAnOperator", s.theConsoleHasItsLogins)
 	t.Run("TheNextPlanIsEmpty", s.requireNoChange)
-	t.Run("MakeVerifyGivesAReportThatCanBeSigned", s.verifyTheExample)
+	t.Run("VerificationGivesAReportThatCanBeSigned", s.verifyTheExample)
 }
 
-// verifyTheExample runs the scenarios of make verify ROOT=FOLDER.
+// verifyTheExample does what a team's staging test does.
 func (s *site) verifyTheExample(t *testing.T) {
-	deployed := containerapps.Open(t, s.options)
-	deployed.Reach = func(login *url.URL) string { // this machine cannot resolve the server's name
+	reach := func(login *url.URL) { // this machine cannot resolve the server's name
 		password, _ := login.User.Password()
-		return s.Cloud.Databases.Find(s.server).URL(login.User.Username(), password, path.Base(login.Path))
+		local, err := url.Parse(s.Cloud.Databases.Find(s.server).URL(login.User.Username(), password, path.Base(login.Path)))
+		require.NoError(t, err)
+		*login = *local
 	}
 	onCall := s.Cloud.Below(s.Cloud.Subscription(), catalog.ActionGroup)[0].Text("id")
 	require.NoError(t, s.pager.join(t.Context(), s.Cloud, onCall))
-	// The rule is evaluated every five minutes, so a request for the list evaluates it ahead of time.
+	// The rule is evaluated every five minutes, so a request for the list evaluates it ahead of time. The first request comes
+	// before any worker is lost.
+	var asked atomic.Bool
 	fired := listen(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		s.Cloud.Alerts.Evaluate(r.Context(), s.Cloud.Alerts.Now().Add(5*time.Minute))
+		if asked.Swap(true) {
+			s.Cloud.Alerts.Evaluate(r.Context(), s.Cloud.Alerts.Now().Add(5*time.Minute))
+		}
 		for _, call := range s.pager.fired("executor_watchdog") {
 			fmt.Fprintln(w, call.Data.Essentials.AlertRule)
 		}
 	}))
-	seen := deployed.VerifyOwn(t, request.Request{Root: s.Folder, Workflow: "remind", Input: `"{id}"`, Alerts: "curl --silent --noproxy '*' " + fired})
-	scenario.RequireSignable(t, seen, filepath.Join(s.home, "release"))
+	report := filepath.Join(t.TempDir(), "report.json")
+	verify.Staging(t, s.options, verify.Config{
+		Workflow: "remind", Input: `"{id}"`, Alerts: verify.Command("curl", "--silent", "--noproxy", "*", fired), EditDatabaseURL: reach, Report: report,
+	})
+	scenario.RequireSignable(t, report, filepath.Join(s.home, "release"))
 }
 
 // copyTheExample gives the copy Kesita's Go code from the checkout, and its Terraform modules from a git repository.

@@ -15,10 +15,10 @@ import (
 	"github.com/gruntwork-io/terratest/modules/terraform"
 	"github.com/stretchr/testify/require"
 
+	"github.com/kesita/platform/internal/verify/subscription"
 	"github.com/kesita/platform/test/deployment/azure"
 	"github.com/kesita/platform/test/deployment/azure/replica"
 	"github.com/kesita/platform/test/deployment/azure/staging"
-	"github.com/kesita/platform/test/deployment/infra/subscription"
 	"github.com/kesita/platform/test/deployment/providers/mirror"
 )
 

@@ -52,7 +52,7 @@ func parse(args []string, usage io.Writer) (o options, err error) {
 		return o, fmt.Errorf("ONLY: %w", err)
 	}
 	if o.asked != (request.Request{}) && !o.deployed {
-		return o, errors.New("ROOT and its variables test a staging that is deployed: add KUBECONFIG=FILE DEPLOYED=1")
+		return o, errors.New("ALERTS, ROOT and their variables test a staging that is deployed: add KUBECONFIG=FILE DEPLOYED=1")
 	}
 	if err := o.asked.Check(); err != nil {
 		return o, err
@@ -74,9 +74,21 @@ func parse(args []string, usage io.Writer) (o options, err error) {
 	return o, o.checkNamedCluster()
 }
 
-// needsImages reports whether the run starts pods of its own. In a team's own staging, those are the agents that send signals.
-func (o options) needsImages() bool {
-	return !o.deployed || o.asked.Root != "" && o.asked.Wants(request.Signals)
+// needsImages reports whether the run starts pods of its own.
+func (o options) needsImages() bool { return !o.deployed || o.usesAgents() }
+
+// usesAgents reports whether privileged pods send the signals to a team's own staging. They work with any workers, but their image
+// needs a way into the cluster.
+func (o options) usesAgents() bool {
+	return o.asked.Root != "" && o.asked.Wants(request.Signals) && (o.registry != "" || o.load != "" || cluster.Find(o.kubeconfig) != nil)
+}
+
+// tests returns the pattern for -test.run. The scenarios of infra/verify are chosen as subtests.
+func (o options) tests() string {
+	if o.asked.Root != "" && o.only != "" {
+		return parts[o.part].tests + "/(" + o.only + ")"
+	}
+	return parts[o.part].tests
 }
 
 func (o options) checkNamedCluster() error {
@@ -94,10 +106,6 @@ func (o options) checkNamedCluster() error {
 	case o.registry != "" && o.load != "":
 		return errors.New("set either REGISTRY or LOAD, not both")
 	case o.needsImages() && !delivers && cluster.Find(o.kubeconfig) == nil:
-		if o.deployed {
-			return errors.New("a privileged pod kills and freezes the workers: say how its image reaches the cluster, " +
-				"with REGISTRY=HOST/PATH or LOAD=COMMAND, or write WITHOUT=signals (docs/verify.md)")
-		}
 		return errors.New("say how images reach the cluster: REGISTRY=HOST/PATH, or LOAD='kind load image-archive' (test/deployment/README.md)")
 	case o.registry != "":
 		if _, err := name.NewRepository(o.registry+"/product", name.StrictValidation); err != nil || strings.HasSuffix(o.registry, "/") {

@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/cmd/kesita/release"
-	"github.com/kesita/platform/test/deployment/verify/request"
 )
 
 func kubeconfig(t *testing.T) string {
@@ -24,7 +23,6 @@ func TestOptions_RefuseWhatCannotWork(t *testing.T) {
 	t.Setenv("SOURCE", "")
 	named := "--kubeconfig=" + kubeconfig(t)
 	root := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(root, request.FoundationFile), []byte("{}"), 0o600))
 	require.NoError(t, release.Digests{}.Write(root))
 	for reason, args := range map[string][]string{
 		"need a cluster":            {"--deployed"},
@@ -36,7 +34,6 @@ func TestOptions_RefuseWhatCannotWork(t *testing.T) {
 		"neither REGISTRY nor LOAD": {named, "--deployed", "--load=true"},
 		"add KUBECONFIG=FILE":       {"--root=" + root},
 		"ROOT needs WORKFLOW":       {named, "--deployed", "--root=" + root},
-		"or write WITHOUT=signals":  {named, "--deployed", "--root=" + root, "--workflow=checkout", "--without=alerts"},
 		"ONLY: error parsing":       {"--only=("},
 		"the suite has no part":     {"--part=helm"},
 		"neither DEPLOYED nor ONLY": {"--part=pipeline", "--only=Rollback"},
@@ -45,6 +42,16 @@ func TestOptions_RefuseWhatCannotWork(t *testing.T) {
 			_, err := parse(args, io.Discard)
 			require.ErrorContains(t, err, reason)
 		})
+	}
+}
+
+func TestOptions_StartPrivilegedPodsOnlyIfTheirImageIsDelivered(t *testing.T) {
+	root := t.TempDir()
+	require.NoError(t, release.Digests{}.Write(root))
+	for delivery, agents := range map[string]bool{"--load=": false, "--load=true": true, "--registry=localhost:5001": true} {
+		o, err := parse([]string{"--kubeconfig=" + kubeconfig(t), "--deployed", "--root=" + root, "--workflow=checkout", "--alerts=true", delivery}, io.Discard)
+		require.NoError(t, err)
+		require.Equal(t, agents, o.usesAgents(), delivery)
 	}
 }
 

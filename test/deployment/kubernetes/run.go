@@ -172,7 +172,7 @@ func (r *run) command(ctx context.Context, words ...string) (*exec.Cmd, error) {
 	command := exec.CommandContext(ctx, words[0], words[1:]...)
 	command.Env = slices.Concat(environ, []string{
 		"KUBECONFIG=" + kubeconfig, "KUBE_CONFIG_PATH=" + kubeconfig, "KUBECACHEDIR=" + filepath.Join(r.folder, "cache"),
-		"TMPDIR=" + r.folder, "CHECKPOINT_DISABLE=1",
+		"TMPDIR=" + r.folder, "CHECKPOINT_DISABLE=1", "PATH=" + os.Getenv("PATH") + ":" + filepath.Dir(r.kubectl),
 	})
 	// In a process group of its own, it does not get the terminal's Ctrl-C, and can be ended together with its children.
 	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -198,8 +198,8 @@ func (r *run) runSuite(ctx context.Context, output io.Writer) error {
 	if err != nil {
 		return err
 	}
-	command, err := r.command(ctx, filepath.Join(r.folder, "suite.test"), "-test.v", "-test.timeout=90m", "-test.run="+parts[r.part].tests,
-		"-folder="+r.folder, "-label="+r.label, "-registry="+cmp.Or(r.registry, images.LocalRegistry), "-only="+r.only,
+	command, err := r.command(ctx, filepath.Join(r.folder, "suite.test"), "-test.v", "-test.timeout=90m", "-test.run="+r.tests(),
+		"-folder="+r.folder, "-label="+r.label, "-registry="+cmp.Or(r.registry, images.LocalRegistry), "-only="+r.only, "-agents="+strconv.FormatBool(r.usesAgents()),
 		"-deployed="+strconv.FormatBool(r.deployed), "-report="+filepath.Join(root, report), "-results="+filepath.Join(root, r.part.results()))
 	if err != nil {
 		return err

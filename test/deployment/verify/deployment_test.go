@@ -11,7 +11,9 @@ import (
 	"github.com/gruntwork-io/terratest/modules/terraform"
 	"github.com/stretchr/testify/require"
 
-	"github.com/kesita/platform/test/deployment/verify/containerapps"
+	"github.com/kesita/platform/infra/verify"
+	"github.com/kesita/platform/internal/verify/containerapps"
+	applied "github.com/kesita/platform/internal/verify/root"
 	"github.com/kesita/platform/test/deployment/verify/scenario"
 )
 
@@ -21,6 +23,8 @@ type deployment struct {
 	options *terraform.Options
 	// source is a document that its corpus may read.
 	source string
+	// alerts is nil if nobody can be asked.
+	alerts verify.AlertSource
 	// locate makes the URL of a database.
 	locate func(host, user, password, database string) string
 }
@@ -32,10 +36,10 @@ func at(t *testing.T, folder string, variables []string) *deployment {
 		require.NotEmpty(t, environ[name], "%s is not set: see test/deployment/README.md", name)
 	}
 	for _, name := range []string{"backend.hcl", "foundation.auto.tfvars.json"} {
-		require.FileExists(t, filepath.Join(folder, name), "see docs/verify.md")
+		require.FileExists(t, filepath.Join(folder, name), "see test/deployment/README.md")
 	}
 	return &deployment{
-		source: environ["SOURCE"],
+		source: environ["SOURCE"], alerts: scenario.ShellAlerts(asked.Alerts, root),
 		options: &terraform.Options{
 			TerraformDir: folder, EnvVars: environ, NoColor: true, Lock: true,
 			ExtraArgs: terraform.ExtraArgs{Init: []string{"-backend-config=backend.hcl"}},
@@ -58,9 +62,9 @@ func (d *deployment) create(t *testing.T) {
 
 // open signs in, and takes the logins of the databases from the vault.
 func (d *deployment) open(t *testing.T) (*containerapps.Staging, *scenario.Staging) {
-	azure := containerapps.Open(t, d.options)
+	azure := containerapps.Open(t, applied.Read(t, d.options))
 	host, vault := terraform.OutputContext(t, t.Context(), d.options, "database_host"), terraform.OutputContext(t, t.Context(), d.options, "key_vault_uri")
-	staging := &scenario.Staging{Platform: azure, Options: d.options, Services: azure.Services(), Source: d.source}
+	staging := &scenario.Staging{Platform: azure, Options: d.options, Services: azure.Services(), Source: d.source, Alerts: d.alerts}
 	staging.Open(t, func(service, login string) string {
 		return d.locate(host, service+"_"+login, azure.Secret(t, vault, service+"-"+login), service)
 	})

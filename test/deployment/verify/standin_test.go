@@ -1,7 +1,10 @@
 package verify_test
 
 import (
+	"context"
 	"crypto/ed25519"
+	"crypto/tls"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -11,6 +14,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -20,9 +24,11 @@ import (
 	"github.com/kesita/platform/cmd/kesita/release"
 	"github.com/kesita/platform/cmd/kesita/signature"
 	"github.com/kesita/platform/cmd/provider/server"
+	"github.com/kesita/platform/infra/verify"
+	"github.com/kesita/platform/internal/verify/subscription"
 	"github.com/kesita/platform/test/deployment/azure"
+	"github.com/kesita/platform/test/deployment/azure/arm"
 	"github.com/kesita/platform/test/deployment/azure/staging"
-	"github.com/kesita/platform/test/deployment/infra/subscription"
 	"github.com/kesita/platform/test/deployment/providers/mirror"
 	"github.com/kesita/platform/test/deployment/verify/scenario"
 	"github.com/kesita/platform/worker/product/contract"
@@ -51,7 +57,40 @@ func inStandIn(t *testing.T) *deployment {
 	d.locate = func(_, user, password, database string) string { // this machine cannot resolve the server's name
 		return cloud.Databases.Find(site.Server()).URL(user, password, database)
 	}
+	d.alerts = page(t, cloud, site.OnCall())
 	return d
+}
+
+// page adds a webhook to an action group, and returns the alerts that it has received as a source.
+func page(t *testing.T, cloud *azure.Cloud, actionGroup string) verify.AlertSource {
+	const host = "pager.example"
+	type essentials struct{ AlertRule, MonitorCondition string }
+	var received sync.Map
+	pager := httptest.NewUnstartedServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		var call struct {
+			Data struct{ Essentials essentials }
+		}
+		if json.NewDecoder(r.Body).Decode(&call) == nil {
+			received.Store(call.Data.Essentials, true)
+		}
+	}))
+	certificate, key, err := cloud.Certificate(host)
+	require.NoError(t, err)
+	pair, err := tls.X509KeyPair(certificate, key)
+	require.NoError(t, err)
+	pager.TLS = &tls.Config{Certificates: []tls.Certificate{pair}}
+	pager.StartTLS()
+	t.Cleanup(pager.Close)
+	cloud.Expose(host+":443", pager.Listener.Addr().String())
+	require.NoError(t, cloud.Patch(t.Context(), actionGroup, arm.Document{"properties": map[string]any{
+		"enabled":          true,
+		"webhookReceivers": []any{map[string]any{"name": "pager", "serviceUri": "https://" + host, "useCommonAlertSchema": true}},
+	}}))
+	return func(ctx context.Context, alert verify.Alert) (bool, error) {
+		cloud.Alerts.Evaluate(ctx, cloud.Alerts.Now().Add(5*time.Minute)) // the rule is due only every five minutes
+		_, fired := received.Load(essentials{alert.Name, "Fired"})
+		return fired, nil
+	}
 }
 
 func compile(t *testing.T) map[string]staging.Image {

@@ -1,5 +1,5 @@
 // Package verify_test is make verify: the Terratest suite of a deployed staging. It uses only what Azure offers, and so is the same against
-// the stand-in. See docs/verify.md.
+// the stand-in. See test/deployment/README.md.
 package verify_test
 
 import (
@@ -7,12 +7,14 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
-	"github.com/caarlos0/env/v11"
 	"github.com/gruntwork-io/terratest/modules/terraform"
 	"github.com/stretchr/testify/require"
 
-	"github.com/kesita/platform/test/deployment/verify/containerapps"
+	"github.com/kesita/platform/cmd/kesita/image"
+	"github.com/kesita/platform/infra/verify"
+	"github.com/kesita/platform/internal/verify/suite"
 	"github.com/kesita/platform/test/deployment/verify/request"
 	"github.com/kesita/platform/test/deployment/verify/scenario"
 )
@@ -50,7 +52,17 @@ func TestStaging(t *testing.T) {
 		d.create(t)
 	}
 	azure, staging := d.open(t)
-	seen := azure.Record(t, root, func() map[string]bool { return scenario.Run(t, staging, scenario.Steps()) })
+	steps := scenario.Steps()
+	if staging.Alerts == nil {
+		steps = scenario.WithoutAlert(t, steps)
+	}
+	source, err := image.ReadSource(t.Context(), root, "", "")
+	require.NoError(t, err)
+	seen := azure.Identity()
+	seen.Revision, seen.Digests = source.Revision, azure.Running(t)
+	seen.Passed = scenario.Run(t, staging, steps)
+	require.Equal(t, seen.Digests, azure.Running(t))
+	seen.Finished = time.Now().UTC()
 	if !*onAzure {
 		requireNoEvidence(t, d, seen)
 	}
@@ -63,13 +75,7 @@ func TestStaging(t *testing.T) {
 func testOwn(t *testing.T) {
 	require.True(t, *onAzure, "ROOT needs ARM_SUBSCRIPTION_ID and ARM_TENANT_ID: see docs/verify.md")
 	require.False(t, *fresh, "ROOT names a staging that is deployed, and takes no FRESH")
-	options := scenario.RootOptions(asked.Root)
-	options.EnvVars = env.ToMap(os.Environ())
-	terraform.InitContext(t, t.Context(), options)
-	seen := containerapps.Open(t, options).VerifyOwn(t, asked)
-	if *report != "" {
-		scenario.WriteReport(t, *report, seen)
-	}
+	verify.Staging(t, &terraform.Options{TerraformDir: asked.Root}, scenario.Config(asked, *report))
 }
 
 func TestThePagesHaveEveryStep(t *testing.T) {
@@ -80,7 +86,7 @@ func TestThePagesHaveEveryStep(t *testing.T) {
 	for _, step := range scenario.Steps() {
 		require.Contains(t, string(bundled)+string(own), "| `"+step.Name+"` |")
 	}
-	for _, step := range scenario.OwnSteps(request.Request{}) {
+	for _, step := range suite.Scenarios(true, true) {
 		require.Contains(t, string(own), "| `"+step.Name+"` |")
 	}
 }

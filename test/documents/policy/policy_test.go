@@ -35,8 +35,8 @@ func rules() []rule {
 		{
 			name: "durations live in coordination/timing", why: "there they are scaled together, and compared with each other",
 			// Not in a service or in the document parser: their durations are their own business, and do not scale. Package timing takes
-			// one duration from dburl, which cannot import it.
-			in: `^(cmd|coordination|internal|worker/(app|dev|hosts|internal|metrics|migrate|operator|services))/.*\.go$`, except: tests + `|^coordination/timing/|^internal/dburl/dburl\.go$`,
+			// one duration from dburl, which cannot import it. Those of internal/verify are the limits of a test.
+			in: `^(cmd|coordination|internal|worker/(app|dev|hosts|internal|metrics|migrate|operator|services))/.*\.go$`, except: tests + `|^coordination/timing/|^internal/verify/|^internal/dburl/dburl\.go$`,
 			forbidden: `\d ?\* ?` + unit + `|` + unit + ` ?\* ?\d|([=,:] ?|return )` + unit + `($|[,)}])`,
 			bad:       []string{"patience := 5 * time.Second", "wait(ctx, time.Minute)", "return time.Hour"},
 			good:      []string{"time.Duration(n) * time.Second", "age.Round(time.Second)"},

@@ -2,13 +2,18 @@ package suite_test
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"net"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/kesita/platform/infra/verify"
 	"github.com/kesita/platform/test/deployment/kubernetes/images"
 	"github.com/kesita/platform/test/deployment/verify/scenario"
 )
@@ -42,6 +47,40 @@ func (s *staging) poisonNotifies(t *testing.T) {
 		require.NotContains(t, request.Body, images.PoisonWord, "a notification holds a task's text")
 	}
 	s.RequireOnce(t, s.Submit(t))
+}
+
+// monitor runs the site's monitoring until the test ends, and returns its Prometheus as a source of alerts.
+func (s *site) monitor(t *testing.T) verify.AlertSource {
+	s.startMonitoring(t)
+	source := verify.Prometheus(s.prometheusURL(t))
+	t.Cleanup(func() {
+		if !t.Failed() { // else its logs are wanted
+			s.kubectl(t, "delete", "pod,configmap", "monitoring", "--namespace", s.namespace)
+		}
+	})
+	return func(ctx context.Context, wanted verify.Alert) (bool, error) {
+		firing, err := source(ctx, wanted)
+		if firing {
+			for _, other := range []verify.Alert{
+				{Name: wanted.Name, Namespace: "production", Host: wanted.Host},
+				{Name: wanted.Name, Namespace: wanted.Namespace, Host: "another-pod"},
+			} {
+				mistaken, err := source(ctx, other)
+				require.NoError(t, err)
+				require.False(t, mistaken, "the alert was taken for %+v", other)
+			}
+		}
+		return firing, err
+	}
+}
+
+// prometheusURL returns a URL on loopback that leads to the site's Prometheus until the test ends.
+func (s *site) prometheusURL(t *testing.T) string {
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: "localhost", Path: s.fixture("monitoring", "")})
+	proxy.Transport = s.api.Transport
+	server := httptest.NewServer(proxy)
+	t.Cleanup(server.Close)
+	return server.URL
 }
 
 // startMonitoring starts Prometheus, with the rules that Terraform deployed, and Alertmanager, which notifies the recorder.

@@ -32,6 +32,7 @@ var (
 	registry = flag.String("registry", "", "registry in the names of the images")
 	only     = flag.String("only", "", "regular expression that chooses scenarios")
 	deployed = flag.Bool("deployed", false, "test the staging that is deployed from the checkout, and create none")
+	agents   = flag.Bool("agents", false, "send the signals to a team's own staging from privileged pods")
 	report   = flag.String("report", "", "file for what kesita release sign signs")
 	results  = flag.String("results", "", "folder for the logs of a deployment whose test failed")
 )
@@ -84,7 +85,12 @@ var nodeSteps = []step{
 
 func sharedSteps() (steps []step) {
 	for _, shared := range scenario.Steps() {
-		steps = append(steps, step{Name: shared.Name, Run: func(s *staging, t *testing.T) { shared.Run(s.Staging, t) }})
+		steps = append(steps, step{Name: shared.Name, Run: func(s *staging, t *testing.T) {
+			if shared.Name == scenario.RaisesAnAlert && !*deployed {
+				s.Alerts = s.monitor(t)
+			}
+			shared.Run(s.Staging, t)
+		}})
 	}
 	return steps
 }
@@ -156,7 +162,8 @@ func TestStaging(t *testing.T) {
 	var seen *evidence
 	switch {
 	case asked.Root != "":
-		seen = testOwn(t, c)
+		testOwn(t, c)
+		return
 	case *deployed:
 		seen = testDeployed(t, c)
 	default:
@@ -170,17 +177,6 @@ func TestStaging(t *testing.T) {
 	scenario.WriteReport(t, *report, seen.Evidence)
 }
 
-// testOwn tests the staging of a team's own service.
-func testOwn(t *testing.T, c *kubernetes) *evidence {
-	requireAChoice(t, names(scenario.OwnSteps(asked)))
-	s := c.deployedSite(t, asked.Root)
-	if asked.Wants(request.Signals) {
-		c.readDigests(t)
-		c.startAgents(t)
-	}
-	return s.verifyOwn(t, asked, chosen)
-}
-
 // deployedSteps are the shared scenarios, but for the restart of a database server that the suite does not control.
 func deployedSteps() []step {
 	return slices.DeleteFunc(sharedSteps(), func(s step) bool { return s.Name == scenario.RestartsTheDatabase })
@@ -188,9 +184,13 @@ func deployedSteps() []step {
 
 func testDeployed(t *testing.T, c *kubernetes) *evidence {
 	steps := deployedSteps()
+	if asked.Alerts == "" {
+		steps = scenario.WithoutAlert(t, steps)
+	}
 	requireAChoice(t, names(steps))
 	seen := expect(t, root, names(steps))
 	s := c.deployedSite(t, filepath.Join(root, stagingRoot)).open(t, os.Getenv("SOURCE"))
+	s.Alerts = scenario.ShellAlerts(asked.Alerts, root)
 	seen.about(t, s.site, func() { seen.add(scenario.Run(t, s, chosen(steps))) })
 	return seen
 }

@@ -83,12 +83,6 @@ func (p pod) containerID() string {
 	return id
 }
 
-type job struct {
-	Metadata metadata
-	Spec     struct{ Template struct{ Spec podSpec } }
-	Status   struct{ Succeeded int }
-}
-
 type event struct {
 	InvolvedObject  struct{ Name string }
 	Reason, Message string

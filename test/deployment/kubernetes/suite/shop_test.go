@@ -104,12 +104,12 @@ func (s *shop) runsAsAFullUser(t *testing.T) {
 
 // teamVerifies runs what make kubernetes DEPLOYED=1 ROOT=FOLDER runs.
 func (s *shop) teamVerifies(t *testing.T) {
-	seen := s.verifyOwn(t, request.Request{
+	report := s.verifyOwn(t, request.Request{
 		Root: s.options.TerraformDir, Workflow: "checkout", Queue: "orders", Input: `{"id": "{id}"}`,
 		Alerts: fmt.Sprintf("'%s' get --raw %s", s.program, s.fixture("recorder", "/requests")),
-	}, slices.Clone)
+	})
 	require.False(t, t.Failed())
-	scenario.RequireSignable(t, seen.Evidence, s.options.TerraformDir)
+	scenario.RequireSignable(t, report, s.options.TerraformDir)
 
 	notified := s.notifications(t)
 	at := slices.IndexFunc(notified, func(a alert) bool { return a.Labels["alertname"] == "KesitaExecutorWatchdog" })

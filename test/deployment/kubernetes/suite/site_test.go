@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/url"
 	"os"
-	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -20,6 +19,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/cmd/kesita/release"
+	"github.com/kesita/platform/internal/verify/cluster"
+	applied "github.com/kesita/platform/internal/verify/root"
+	"github.com/kesita/platform/internal/verify/suite"
 	"github.com/kesita/platform/test/deployment/verify/request"
 	"github.com/kesita/platform/test/deployment/verify/scenario"
 )
@@ -37,7 +39,8 @@ type site struct {
 
 	// inspect sets these.
 	foundation foundation
-	apps       map[string]app
+	apps       map[string]applied.App
+	platform   *cluster.Staging
 	authority  string // file with the certificate of the database's authority; empty for a public one
 
 	// These are set only where the suite provides the surroundings.
@@ -67,14 +70,11 @@ type foundation struct {
 	}
 }
 
-// app is a service's Deployment, as the output apps describes it.
-type app struct{ Name, Selector string }
-
 type secretKey struct{ Name, Key string }
 
 // deployedSite is a staging that somebody has applied from a Terraform root.
 func (c *kubernetes) deployedSite(t *testing.T, folder string) *site {
-	require.FileExists(t, filepath.Join(folder, request.FoundationFile), "see docs/verify.md")
+	require.FileExists(t, filepath.Join(folder, request.FoundationFile), "see test/deployment/README.md")
 	s := &site{kubernetes: c, options: scenario.RootOptions(folder)}
 	terraform.InitContext(t, t.Context(), s.options)
 	s.inspect(t)
@@ -169,7 +169,8 @@ func (s *site) inspect(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal(text, &struct{ Foundation *foundation }{&s.foundation}))
 	s.namespace = s.foundation.Namespace.Name
-	s.apps = scenario.Apps[app](t, s.options)
+	outputs := applied.Read(t, s.options)
+	s.apps, s.platform = outputs.Apps, cluster.Open(t, outputs)
 	var certificate string
 	switch a := s.foundation.Database.Authority; {
 	case a.ConfigMap != "":
@@ -207,6 +208,27 @@ func (s *site) locate(t *testing.T, service, login string) string {
 	return s.reach(&url.URL{Scheme: "postgres", User: user, Host: host, Path: database})
 }
 
+// reach turns a URL that a pod uses into one for this machine.
+func (s *site) reach(login *url.URL) string {
+	query := url.Values{"sslmode": {"verify-full"}}
+	if s.authority != "" {
+		query.Set("sslrootcert", s.authority)
+	}
+	if verify := s.foundation.Database.Authority.VerifyHost; verify != nil && !*verify {
+		query.Set("sslmode", "verify-ca")
+	}
+	login.RawQuery = query.Encode()
+	s.useTunnel(login)
+	return login.String()
+}
+
+func (s *site) useTunnel(login *url.URL) { login.Host = cmp.Or(s.tunnel, login.Host) }
+
+// OwnerURL returns the URL with which a service's migration logs in, as this machine can use it.
+func (s *site) OwnerURL(t *testing.T, service string) string {
+	return s.reach(s.platform.OwnerURL(t, service))
+}
+
 // workers returns the pods of a service that are not being deleted.
 func (s *site) workers(t *testing.T, service string) []pod {
 	return slices.DeleteFunc(s.pods(t, s.namespace, s.apps[service].Selector), pod.terminating)
@@ -219,32 +241,9 @@ func (s *site) workerNames(t *testing.T, service string) (found []string) {
 	return found
 }
 
-func (s *site) Running(t *testing.T) release.Digests {
-	found := release.Digests{}
-	note := func(spec podSpec) {
-		name, digest, _ := strings.Cut(path.Base(spec.Containers[0].Image), "@")
-		require.Contains(t, []string{"", digest}, found[name], "two images of %s run", name)
-		found[name] = digest
-	}
-	for service := range s.apps {
-		for _, worker := range s.workers(t, service) {
-			note(worker.Spec)
-		}
-		for _, migration := range s.migrations(t, service) {
-			require.Positive(t, migration.Status.Succeeded, "the migration %s has not succeeded", migration.Metadata.Name)
-			note(migration.Spec.Template.Spec)
-		}
-	}
-	for _, console := range slices.DeleteFunc(s.pods(t, s.namespace, "app.kubernetes.io/instance="+s.foundation.Name+"-console"), pod.terminating) {
-		note(console.Spec)
-	}
-	return found
-}
+func (s *site) Running(t *testing.T) release.Digests { return s.platform.Running(t) }
 
-func (s *site) migrations(t *testing.T, service string) []job {
-	return list[job](t, s.kubernetes, "/apis/batch/v1/namespaces/"+s.namespace+"/jobs",
-		"app.kubernetes.io/component=migration,app.kubernetes.io/instance="+s.apps[service].Name)
-}
+func (s *site) LostWorkerAlert(host string) suite.Alert { return s.platform.LostWorkerAlert(host) }
 
 func (s *site) Replicas(t *testing.T, service string) (found []scenario.Replica) {
 	for _, worker := range s.workers(t, service) {

@@ -1,5 +1,5 @@
 // Package request holds the variables with which a team has make kubernetes and make verify test its own staging. Messages name them as
-// make does. See docs/verify.md. It is not meant for services.
+// make does. See test/deployment/README.md. It is not meant for services.
 package request
 
 import (
@@ -27,7 +27,7 @@ const FoundationFile = "foundation.auto.tfvars.json"
 // placeholder stands for a value that differs in each submission.
 const placeholder = "{id}"
 
-// Request says which staging to test, and with what work. It is empty for the staging of product and corpus.
+// Request says which staging to test, and with what work. The staging of product and corpus takes only Alerts.
 type Request struct {
 	// Root is the folder from which staging was applied.
 	Root string
@@ -65,37 +65,27 @@ func (r Request) Wants(group string) bool {
 	return !slices.Contains(strings.Split(r.Without, ","), group)
 }
 
-// InputFor returns the input of the submission that has this unique text.
-func (r Request) InputFor(id string) string {
-	if r.Input == "" {
-		return "null"
-	}
-	return strings.ReplaceAll(r.Input, placeholder, id)
-}
-
 // Check refuses a request that cannot work, before anything is compiled or disturbed.
 func (r Request) Check() error {
 	switch {
-	case r == Request{}:
+	case r == Request{Alerts: r.Alerts}:
 		return nil
 	case r.Root == "":
-		return errors.New("SERVICE, WORKFLOW, QUEUE, INPUT, ALERTS and WITHOUT need ROOT, the folder from which you applied staging")
+		return errors.New("SERVICE, WORKFLOW, QUEUE, INPUT and WITHOUT need ROOT, the folder from which you applied staging")
 	case r.Workflow == "":
 		return errors.New("ROOT needs WORKFLOW, the name of a workflow that the tests may submit")
-	case !json.Valid([]byte(r.InputFor("id"))):
+	case r.Input != "" && !json.Valid([]byte(strings.ReplaceAll(r.Input, placeholder, "id"))):
 		return errors.New(`INPUT must be JSON; write a string as INPUT='"order-{id}"'`)
 	case r.Wants(Alerts) == (r.Alerts == ""):
-		return errors.New("set either ALERTS, a command that prints the alerts that are firing, or WITHOUT=alerts (docs/verify.md)")
+		return errors.New("set either ALERTS, a command that prints the alerts that are firing, or WITHOUT=alerts (test/deployment/README.md)")
 	}
 	for group := range strings.SplitSeq(r.Without, ",") {
 		if !slices.Contains([]string{"", Alerts, Signals}, group) {
 			return fmt.Errorf("WITHOUT takes %s and %s, and not %q", Alerts, Signals, group)
 		}
 	}
-	for _, name := range []string{FoundationFile, release.File} {
-		if _, err := os.Stat(filepath.Join(r.Root, name)); err != nil {
-			return fmt.Errorf("ROOT must be the folder from which you applied staging: %w", err)
-		}
+	if _, err := os.Stat(filepath.Join(r.Root, release.File)); err != nil {
+		return fmt.Errorf("ROOT must be the folder from which you applied staging: %w", err)
 	}
 	return nil
 }

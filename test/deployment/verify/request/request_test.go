@@ -2,7 +2,6 @@ package request_test
 
 import (
 	"flag"
-	"os"
 	"path/filepath"
 	"testing"
 
@@ -14,18 +13,18 @@ import (
 
 func TestCheck_RefusesWhatCannotWork(t *testing.T) {
 	root := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(root, request.FoundationFile), []byte("{}"), 0o600))
 	require.NoError(t, release.Digests{}.Write(root))
 	good := request.Request{Root: root, Workflow: "checkout", Input: `{"order": "{id}"}`, Without: "alerts,signals"}
 	require.NoError(t, good.Check())
+	require.NoError(t, request.Request{Alerts: "true"}.Check(), "product and corpus take ALERTS alone")
 	for reason, spoil := range map[string]func(*request.Request){
-		"need ROOT":            func(r *request.Request) { r.Root = "" },
-		"needs WORKFLOW":       func(r *request.Request) { r.Workflow = "" },
-		"INPUT must be JSON":   func(r *request.Request) { r.Input = "order-{id}" },
-		"set either ALERTS":    func(r *request.Request) { r.Without = "" },
-		"or WITHOUT=alerts":    func(r *request.Request) { r.Alerts = "true" },
-		`not "freeze"`:         func(r *request.Request) { r.Without = "alerts,freeze" },
-		request.FoundationFile: func(r *request.Request) { r.Root = filepath.Dir(root) },
+		"need ROOT":          func(r *request.Request) { r.Root = "" },
+		"needs WORKFLOW":     func(r *request.Request) { r.Workflow = "" },
+		"INPUT must be JSON": func(r *request.Request) { r.Input = "order-{id}" },
+		"set either ALERTS":  func(r *request.Request) { r.Without = "" },
+		"or WITHOUT=alerts":  func(r *request.Request) { r.Alerts = "true" },
+		`not "freeze"`:       func(r *request.Request) { r.Without = "alerts,freeze" },
+		release.File:         func(r *request.Request) { r.Root = filepath.Dir(root) },
 	} {
 		t.Run(reason, func(t *testing.T) {
 			bad := good

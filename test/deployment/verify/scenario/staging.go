@@ -1,14 +1,12 @@
-// Package scenario holds the tests that a staging environment must pass on every platform. The suites for Azure and for Kubernetes
-// both run them, each with its own Platform. See test/deployment/README.md. It is not meant for services.
+// Package scenario holds the tests that the staging of product and corpus must pass on every platform. The suites for Azure and for
+// Kubernetes both run them, each with its own Platform. See test/deployment/README.md. Other services use infra/verify.
 package scenario
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -20,6 +18,8 @@ import (
 
 	"github.com/kesita/platform/cmd/kesita/command"
 	"github.com/kesita/platform/cmd/kesita/release"
+	"github.com/kesita/platform/infra/verify"
+	"github.com/kesita/platform/internal/verify/suite"
 )
 
 const (
@@ -39,12 +39,8 @@ type Platform interface {
 	Scale(t *testing.T, service string, replicas int) (repair string)
 	// RestartDatabase restarts the database server.
 	RestartDatabase(t *testing.T)
-}
-
-// Replica is the state of one replica of a service.
-type Replica struct {
-	Ready    bool
-	Restarts int
+	// LostWorkerAlert returns the alert that the loss of the worker on a host raises.
+	LostWorkerAlert(host string) suite.Alert
 }
 
 // Staging is a deployment of the product and corpus services. Fill in the exported fields, and call Open before any other method.
@@ -56,9 +52,12 @@ type Staging struct {
 	Services []string
 	// Source is the URL of a document that the corpus service may read.
 	Source string
+	// Alerts is needed by the step RaisesAnAlert.
+	Alerts verify.AlertSource
 
-	environ []string // for kesita
-	product *pgxpool.Pool
+	environ  []string // for kesita
+	product  *pgxpool.Pool
+	lostHost string // of the worker that was revoked last
 }
 
 // Logins returns the variables that give a command line all logins of a service. locate returns the URL of one login, such as "owner".
@@ -115,16 +114,8 @@ func Ask[T any](t *testing.T, s *Staging, sql string, args ...any) T {
 	return Query[T](t, s.product, sql, args...)
 }
 
-// Query runs a query that returns one value.
-func Query[T any](t *testing.T, database *pgxpool.Pool, sql string, args ...any) (value T) {
-	require.NoError(t, database.QueryRow(t.Context(), sql, args...).Scan(&value))
-	return value
-}
-
-func (s *Staging) finished(t *testing.T, tasks []string) bool { return ended(t, s.product, tasks) }
-
-func ended(t *testing.T, database *pgxpool.Pool, ids []string) bool {
-	return Query[bool](t, database, `select bool_and(status not in ('ENQUEUED', 'PENDING', 'DELAYED')) from dbos.workflow_status where workflow_uuid = any($1)`, ids)
+func (s *Staging) finished(t *testing.T, tasks []string) bool {
+	return Ask[bool](t, s, `select bool_and(status not in ('ENQUEUED', 'PENDING', 'DELAYED')) from dbos.workflow_status where workflow_uuid = any($1)`, tasks)
 }
 
 // RequireOnce waits for the tasks, and requires that each is done and has exactly one receipt from the provider.
@@ -139,41 +130,13 @@ func (s *Staging) RequireOnce(t *testing.T, tasks []string) {
 func (s *Staging) AwaitReady(t *testing.T) (restarts int) {
 	counts := map[string]int{}
 	for _, service := range s.Services {
-		counts[service] = awaitReplicas(t, service, s.Platform.Replicas)
+		counts[service] = suite.AwaitReplicas(t, service, s.Platform.Replicas)
 	}
 	return counts["product"]
-}
-
-// awaitReplicas waits until a service has at least two replicas, all ready. It returns how often they were restarted.
-func awaitReplicas(t *testing.T, service string, read func(*testing.T, string) []Replica) (restarts int) {
-	Await(t, "two replicas of "+service+" are ready", func() bool {
-		replicas := read(t, service)
-		ready := len(replicas) >= 2
-		restarts = 0
-		for _, one := range replicas {
-			ready = ready && one.Ready
-			restarts += one.Restarts
-		}
-		return ready
-	})
-	return restarts
 }
 
 // AwaitDatabase drops the suite's connections, and waits until the database accepts a new one.
 func (s *Staging) AwaitDatabase(t *testing.T) {
 	s.product.Reset()
 	Await(t, "the database answers", func() bool { return s.product.Ping(t.Context()) == nil })
-}
-
-// Await polls a condition, and fails the test if it does not hold within ten minutes, or within HARNESS_PATIENCE if that is set.
-func Await(t *testing.T, what string, holds func() bool) {
-	chosen, _ := time.ParseDuration(os.Getenv("HARNESS_PATIENCE"))
-	limit, next := time.After(cmp.Or(chosen, patience)), time.Tick(time.Second/4)
-	for !holds() {
-		select {
-		case <-next:
-		case <-limit:
-			require.FailNow(t, "waited in vain until "+what)
-		}
-	}
 }

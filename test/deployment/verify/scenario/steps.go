@@ -1,73 +1,51 @@
 package scenario
 
 import (
+	"context"
 	"crypto/ed25519"
 	"encoding/json"
-	"os"
-	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/gruntwork-io/terratest/modules/terraform"
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/cmd/kesita/release"
+	"github.com/kesita/platform/infra/verify"
+	"github.com/kesita/platform/internal/verify/suite"
 )
 
 // RestartsTheDatabase is the name of the only step that calls Platform.RestartDatabase.
 const RestartsTheDatabase = "WorkSurvivesARestartOfTheDatabase"
 
-// Step is one scenario, for a deployment of the type D.
-type Step[D any] struct {
-	Name string
-	Run  func(D, *testing.T)
-}
-
 // Steps returns the scenarios that all platforms share, in the order in which they run.
 func Steps() []Step[*Staging] {
 	return []Step[*Staging]{
-		{"TheReleaseRunsAsItIsConfigured", (*Staging).runsAsConfigured},
-		{"TheFenceHolds", (*Staging).fenceHolds},
-		{"BothServicesDoTheirWork", (*Staging).servicesWork},
-		{"APeerCompletesTheWorkOfARevokedWorker", (*Staging).peerTakesOver},
-		{"DriftIsHealedUnderLoad", (*Staging).driftIsHealed},
-		{RestartsTheDatabase, (*Staging).databaseRestarts},
-		{"TheSameReleaseStillRuns", (*Staging).runsAsConfigured},
+		{Name: "TheReleaseRunsAsItIsConfigured", Run: (*Staging).runsAsConfigured},
+		{Name: "TheFenceHolds", Run: (*Staging).fenceHolds},
+		{Name: "BothServicesDoTheirWork", Run: (*Staging).servicesWork},
+		{Name: "APeerCompletesTheWorkOfARevokedWorker", Run: (*Staging).peerTakesOver},
+		{Name: RaisesAnAlert, Run: (*Staging).alertFires},
+		{Name: "DriftIsHealedUnderLoad", Run: (*Staging).driftIsHealed},
+		{Name: RestartsTheDatabase, Run: (*Staging).databaseRestarts},
+		{Name: "TheSameReleaseStillRuns", Run: (*Staging).runsAsConfigured},
 	}
 }
 
-// Run runs steps as subtests until one fails. The result has every step, with false for one that failed or did not run.
-func Run[D any](t *testing.T, deployment D, steps []Step[D]) (passed map[string]bool) {
-	passed = map[string]bool{}
-	for _, step := range steps {
-		completed := false // t.Run also returns true for a test that -run left out
-		passed[step.Name] = !t.Failed() && t.Run(step.Name, func(t *testing.T) { step.Run(deployment, t); completed = true }) && completed
-	}
-	return passed
+// WithoutAlert removes the step that needs a source of alerts, and warns that the report will lack it.
+func WithoutAlert[D any](t *testing.T, steps []Step[D]) []Step[D] {
+	t.Log("warning: ALERTS is not set, so the report will not show that an alert fires (test/deployment/README.md)")
+	return slices.DeleteFunc(steps, func(s Step[D]) bool { return s.Name == RaisesAnAlert })
 }
 
-// WriteReport writes the file that kesita release sign signs.
-func WriteReport(t *testing.T, file string, seen release.Evidence) {
-	text, err := json.MarshalIndent(seen, "", "  ")
-	require.NoError(t, err)
-	require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
-	require.NoError(t, os.WriteFile(file, text, 0o644))
-}
-
-// RequireSignable requires that kesita release sign accepts the report of these tests for the build in a folder.
-func RequireSignable(t *testing.T, seen release.Evidence, build string) {
-	report := filepath.Join(t.TempDir(), "report.json")
-	WriteReport(t, report, seen)
+// RequireSignable requires that kesita release sign accepts a report for the build in a folder, and returns what it has signed.
+func RequireSignable(t *testing.T, report, build string) release.Evidence {
 	_, key, err := ed25519.GenerateKey(nil)
 	require.NoError(t, err)
 	verdict, err := release.Sign(report, build, key)
 	require.NoError(t, err)
 	require.Empty(t, verdict.Refusals)
-}
-
-// RequireEmptyPlan requires that an apply would change nothing.
-func RequireEmptyPlan(t *testing.T, options *terraform.Options) {
-	plan, err := terraform.RunTerraformCommandContextE(t, t.Context(), options, "plan", "-input=false", "-no-color", "-detailed-exitcode")
-	require.NoError(t, err, "the plan is not empty:\n%s", plan)
+	return verdict.Evidence
 }
 
 func (s *Staging) runsAsConfigured(t *testing.T) {
@@ -107,10 +85,21 @@ func (s *Staging) peerTakesOver(t *testing.T) {
 			return false
 		}
 		s.Kesita(t, "", "executors", "revoke", executor, "--force")
+		s.lostHost = Ask[string](t, s, `select host from workflow_coordination.executor where executor_id::text = $1`, executor)
 		s.RequireOnce(t, tasks)
 		Await(t, "the revoked worker ends", func() bool { return s.AwaitReady(t) > restarts })
 		return Ask[bool](t, s, `select bool_or(recovery_attempts > 1 and executor_id <> $2) from dbos.workflow_status where workflow_uuid = any($1)`, tasks, executor)
 	})
+}
+
+func (s *Staging) alertFires(t *testing.T) {
+	if s.lostHost == "" { // ONLY has left out the step before this one
+		s.peerTakesOver(t)
+	}
+	source := suite.AlertSource(func(ctx context.Context, alert suite.Alert) (bool, error) { return s.Alerts(ctx, verify.Alert(alert)) })
+	alert := s.Platform.LostWorkerAlert(s.lostHost)
+	source.RequireAnswer(t, alert)
+	source.Await(t, alert)
 }
 
 func (s *Staging) driftIsHealed(t *testing.T) {

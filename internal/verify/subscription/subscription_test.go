@@ -7,10 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/kesita/platform/internal/verify/subscription"
 	"github.com/kesita/platform/test/deployment/azure"
 	"github.com/kesita/platform/test/deployment/azure/arm"
 	"github.com/kesita/platform/test/deployment/azure/catalog"
-	"github.com/kesita/platform/test/deployment/infra/subscription"
 )
 
 func TestASubscriptionThatNobodyNamedIsRefused(t *testing.T) {

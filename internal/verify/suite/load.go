@@ -1,4 +1,4 @@
-package scenario
+package suite
 
 import (
 	"context"
@@ -9,16 +9,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// batch is how many workflows are submitted together.
+const batch = 8
+
 // UnderLoad runs change while it keeps a batch of workflows unfinished, and returns the IDs of all that it submitted. submit submits one.
 func UnderLoad(t *testing.T, database *pgxpool.Pool, submit func(context.Context) (id string, err error), change func()) (ids []string) {
-	refill := func() error {
-		var unfinished int
-		err := database.QueryRow(t.Context(), `select count(*) from dbos.workflow_status
-			where workflow_uuid = any($1) and status in ('ENQUEUED', 'PENDING', 'DELAYED')`, ids).Scan(&unfinished)
-		for ; err == nil && unfinished < batch; unfinished++ {
+	var open []string
+	refill := func() (err error) {
+		open, err = unfinished(t.Context(), database, open)
+		for err == nil && len(open) < batch {
 			var id string
 			id, err = submit(t.Context())
-			ids = append(ids, id)
+			ids, open = append(ids, id), append(open, id)
 		}
 		return err
 	}
@@ -43,11 +45,4 @@ func UnderLoad(t *testing.T, database *pgxpool.Pool, submit func(context.Context
 	}()
 	require.NoError(t, failure, "keep up the load")
 	return ids
-}
-
-// RequireSuccess waits for workflows to end, and requires that all have succeeded.
-func RequireSuccess(t *testing.T, database *pgxpool.Pool, ids []string) {
-	Await(t, "the workflows have ended", func() bool { return ended(t, database, ids) })
-	succeeded := Query[[]string](t, database, `select array(select workflow_uuid from dbos.workflow_status where workflow_uuid = any($1) and status = 'SUCCESS')`, ids)
-	require.ElementsMatch(t, ids, succeeded, "not all workflows have succeeded; kesita explain ID says why")
 }
