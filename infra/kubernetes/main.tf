@@ -10,11 +10,16 @@ locals {
 
   # Names of images in the release, by service. As on Azure, `kesita` migrates where the release has it.
   worker_image    = { for name, service in var.services : name => coalesce(service.image, name) }
-  migration_image = { for name, service in var.services : name => coalesce(service.migration.image, contains(keys(var.release.images), "kesita") || service.adopted != null ? "kesita" : local.worker_image[name]) }
+  migration_image = { for name, service in var.services : name => coalesce(service.migration.image, contains(keys(var.release.images), "kesita") ? "kesita" : local.worker_image[name]) }
+
+  # Without `kesita` in the release, the console runs the services' image. If they have several, the caller must choose.
+  console_has_fallback = var.console.image == "kesita" && length(toset(values(local.worker_image))) == 1
+  console_image        = local.console_has_fallback && !contains(keys(var.release.images), "kesita") ? values(local.worker_image)[0] : var.console.image
+
   needed_images = toset(compact(concat(
     values(local.worker_image),
-    [for service in var.services : service.adopted == null ? service.migration.image : coalesce(service.migration.image, "kesita")],
-    [var.console.enabled ? var.console.image : null],
+    [for service in var.services : service.migration.image],
+    [var.console.enabled && !local.console_has_fallback ? var.console.image : null],
   )))
 
   # Where the Secrets are, unless the foundation names others.
@@ -53,8 +58,8 @@ locals {
     )
   }
 
-  # With an administrator, the Job first creates the database and its logins, and sets their passwords. `adopt` creates no login.
-  administrators = { for name, service in var.services : name => [for login in local.database.administrator[*] : login if service.adopted == null] }
+  # With an administrator, the Job first creates the database and its logins, and sets their passwords. An adopted application must ask for that.
+  administrators = { for name, service in var.services : name => [for login in local.database.administrator[*] : login if try(service.adopted.create_database, true)] }
 
   # Each database has a Deployment of its own: orders, orders-2, ...
   apps = merge([
@@ -94,6 +99,9 @@ module "service" {
   secrets_revision   = var.foundation.secrets_revision
   ephemeral_storage  = var.foundation.ephemeral_storage
 
+  share_process_namespace = var.foundation.share_process_namespace
+  start_seconds           = var.start_seconds
+
   installation          = local.installation
   previous_installation = var.foundation.previous_installation
 
@@ -124,12 +132,13 @@ module "service" {
 
     secrets = merge({ PGPASSWORD = local.passwords[each.value.service].owner }, length(local.administrators[each.value.service]) == 0 ? {} : merge(
       { ADMIN_DATABASE_PASSWORD = local.administrator_password },
-      { for login in ["worker", "api", "reader"] : upper("${each.value.service}_${login}_PASSWORD") => local.passwords[each.value.service][login] },
+      { for login in ["worker", "api", "reader"] : upper("${each.value.service}_${login}_PASSWORD") => local.passwords[each.value.service][login] if each.value.adopted == null },
     ))
   }
 
   # The installation's settings take precedence over the service's.
   environment_variables       = merge(each.value.environment_variables, each.value.site.environment_variables)
+  replicas                    = each.value.site.replicas != null ? each.value.site.replicas : each.value.replicas
   resources                   = each.value.site.resources != null ? each.value.site.resources : each.value.resources
   volumes                     = merge(each.value.volumes, each.value.site.volumes)
   service_account_annotations = each.value.site.service_account_annotations
@@ -155,7 +164,6 @@ module "service" {
   expose             = each.value.expose
   extra_connections  = each.value.extra_connections
   pod_annotations    = each.value.pod_annotations
-  replicas           = each.value.replicas
   required_variables = each.value.required_variables
   secret_variables   = each.value.secret_variables
   security_context   = each.value.security_context
@@ -176,9 +184,10 @@ module "console" {
   secrets_revision   = var.foundation.secrets_revision
   ephemeral_storage  = var.foundation.ephemeral_storage
   installation       = local.installation
+  start_seconds      = var.start_seconds
 
-  image                  = lookup(local.images, var.console.image, "") # var.release is refused without it, but tflint evaluates this first
-  program                = var.console.image
+  image                  = lookup(local.images, local.console_image, "") # var.release is refused without it, but tflint evaluates this first
+  program                = local.console_image
   run_as_user            = var.console.run_as_user
   database_host          = local.database.host
   database_port          = local.database.port

@@ -32,3 +32,13 @@ output "installation" {
   description = "The name by which the databases know this installation."
   value       = local.installation
 }
+
+output "namespace" {
+  description = "The `name` and the `uid` of the namespace. The UID is null unless the foundation has it."
+  value       = { name = local.namespace, uid = var.foundation.namespace.uid }
+}
+
+output "scrape_configs" {
+  description = "The two scrape jobs of this installation as YAML, for a Prometheus without the operator. The console's job reads its token from the file `kesita-NAMESPACE-NAME.token`."
+  value       = yamlencode({ scrape_configs = local.scrape_configs })
+}

@@ -14,13 +14,14 @@ variable "foundation" {
       administrator_database = optional(string, "postgres")
       certificate_authority  = optional(object({ config_map = optional(string), secret = optional(string), key = optional(string, "ca.crt"), verify_host = optional(bool, true) }))
     })
-    installation          = optional(string)
-    previous_installation = optional(string)
-    ephemeral_storage     = optional(string)
-    console_token         = optional(object({ name = string, key = string }))
-    console_url           = optional(string)
-    secrets_revision      = optional(string, "")
-    prometheus_operator   = optional(object({ labels = optional(map(string), {}), lowest_severity = optional(string) }))
+    installation            = optional(string)
+    previous_installation   = optional(string)
+    ephemeral_storage       = optional(string)
+    share_process_namespace = optional(bool, false)
+    console_token           = optional(object({ name = string, key = string }))
+    console_url             = optional(string)
+    secrets_revision        = optional(string, "")
+    prometheus_operator     = optional(object({ labels = optional(map(string), {}), lowest_severity = optional(string) }))
     scheduling = optional(object({
       node_selector       = optional(map(string), {})
       tolerations         = optional(list(object({ key = string, value = optional(string), effect = optional(string), seconds = optional(number) })), [])
@@ -36,6 +37,7 @@ variable "foundation" {
       secrets                     = optional(map(object({ name = string, key = string })), {})
       environment_variables       = optional(map(string), {})
       service_account_annotations = optional(map(string), {})
+      replicas                    = optional(object({ min = optional(number, 2), max = optional(number) }))
       resources                   = optional(object({ requests = optional(map(string)), limits = optional(map(string)) }))
       volumes                     = optional(map(object({ path = string, config_map = optional(string), secret = optional(string), claim = optional(string), read_only = optional(bool) })), {})
       further_databases           = optional(list(object({ host = string })), [])
@@ -83,7 +85,7 @@ variable "runbook_base_url" {
 }
 
 variable "services" {
-  description = "The services, by the name of their schema. `image` is a name in `release`, by default the service's. `migration.image` defaults to `kesita` if the release has it, else to the service's image; an `adopted` application needs `kesita` or another image with its commands. The `digest` of an earlier version is one of the service's image. For the other members see modules/kubernetes_worker."
+  description = "The services, by the name of their schema. `image` is a name in `release`, by default the service's. `migration.image` defaults to `kesita` if the release has it, else to the service's image, which must then have Kesita's commands. With `adopted.create_database`, the migration creates an adopted application's login and database as the foundation's administrator. The `digest` of an earlier version is one of the service's image. For the other members see modules/kubernetes_worker."
   type = map(object({
     image = optional(string)
     migration = optional(object({
@@ -96,6 +98,7 @@ variable "services" {
     }), {})
     adopted = optional(object({
       application           = optional(string)
+      create_database       = optional(bool, false)
       port                  = optional(number)
       database_url_variable = optional(string)
       metrics_path          = optional(string)
@@ -146,6 +149,11 @@ variable "services" {
   }
 
   validation {
+    condition     = var.foundation.database.administrator != null || !anytrue([for service in var.services : try(service.adopted.create_database, false)])
+    error_message = "adopted.create_database needs a login that may create databases and roles. Name it as foundation.database.administrator, or leave create_database out if the database and its login exist."
+  }
+
+  validation {
     condition = alltrue([
       for name, service in var.services :
       try(length(compact([for role, login in var.foundation.services[name].logins : login if role != "owner"])) == 0, true) if service.adopted != null
@@ -183,7 +191,7 @@ variable "alert_tuning" {
 }
 
 variable "console" {
-  description = "Whether the console runs, and the name of its image in `release`: `kesita`, or that of a service which has the operator's commands. Most alerts read the console's metrics, so `kesita release check` refuses a production without it."
+  description = "Whether the console runs, and the name of its image in `release`: `kesita`, or that of a service which has the operator's commands. If the release has no `kesita` and all services have one image, that image takes its place. Most alerts read the console's metrics, so `kesita release check` refuses a production without it."
   type        = object({ enabled = optional(bool, true), image = optional(string, "kesita"), run_as_user = optional(number) })
   default     = {}
   nullable    = false
@@ -202,4 +210,10 @@ variable "other_connections" {
     condition     = alltrue([for number in values(var.other_connections) : floor(number) == number && number >= 0]) && var.other_connections.reserve >= 5
     error_message = "other_connections leaves too few, or half a connection. Write whole numbers: api of at least 0, and reserve of at least 5, or nobody could look at a server that is full."
   }
+}
+
+variable "start_seconds" {
+  description = "How long a new pod of a worker or the console may take to be scheduled, pulled and ready, before the apply fails. With 120, a release that crashes at its start fails within three minutes. By default a worker has 1200 and the console 600. See modules/kubernetes_worker."
+  type        = number
+  default     = null
 }

@@ -9,12 +9,19 @@ locals {
   console      = one([for console in module.console : { url = local.console_url, access = console.access }])
 
   # Names of images in the release, by service. `kesita` migrates where the release has it, because the workers of earlier
-  # releases cannot create their own logins, and a rollback deploys those. An adopted application has no `adopt` of its own.
+  # releases cannot create their own logins, and a rollback deploys those.
   worker_image    = { for name, service in var.services : name => coalesce(service.image, name) }
-  migration_image = { for name, service in var.services : name => coalesce(service.migration.image, service.adopted != null || contains(keys(var.release.images), "kesita") ? "kesita" : local.worker_image[name]) }
+  migration_image = { for name, service in var.services : name => coalesce(service.migration.image, contains(keys(var.release.images), "kesita") ? "kesita" : local.worker_image[name]) }
 
-  named_migration_images = [for service in var.services : service.adopted == null ? service.migration.image : coalesce(service.migration.image, "kesita")]
-  needed_images          = toset(compact(concat(values(local.worker_image), local.named_migration_images, [var.console.enabled ? var.console.image : null])))
+  # Without `kesita` in the release, the console runs the services' image. If they have several, the caller must choose.
+  console_has_fallback = var.console.image == "kesita" && length(toset(values(local.worker_image))) == 1
+  console_image        = local.console_has_fallback && !contains(keys(var.release.images), "kesita") ? values(local.worker_image)[0] : var.console.image
+
+  needed_images = toset(compact(concat(
+    values(local.worker_image),
+    [for service in var.services : service.migration.image],
+    [var.console.enabled && !local.console_has_fallback ? var.console.image : null],
+  )))
 
   # Each database has an app of its own: orders, orders-2, ...
   further = merge([for name, service in var.foundation.services : { for i, server in service.further_databases : "${name}-${i + 2}" => merge(server, { service = name }) }]...)
@@ -102,8 +109,8 @@ module "console" {
   tags                                  = var.foundation.tags
   container_app_environment_resource_id = var.foundation.environment.resource_id
 
-  image                        = lookup(local.images, var.console.image, "") # var.release is refused without it, but tflint evaluates this first
-  program                      = var.console.image
+  image                        = lookup(local.images, local.console_image, "") # var.release is refused without it, but tflint evaluates this first
+  program                      = local.console_image
   behind_sign_in               = var.console.behind_sign_in
   managed_identity_resource_id = var.foundation.identities["console"].resource_id
   database_host                = local.database.host

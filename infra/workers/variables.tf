@@ -156,7 +156,7 @@ variable "alert_tuning" {
 }
 
 variable "console" {
-  description = "Whether the console runs, and the name of its image in `release`: `kesita`, or that of a service which has the operator's commands. For `behind_sign_in` see modules/console."
+  description = "Whether the console runs, and the name of its image in `release`: `kesita`, or that of a service which has the operator's commands. If the release has no `kesita` and all services have one image, that image takes its place. For `behind_sign_in` see modules/console."
   type        = object({ enabled = optional(bool, true), image = optional(string, "kesita"), behind_sign_in = optional(bool, false) })
   default     = {}
   nullable    = false

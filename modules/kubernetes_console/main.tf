@@ -52,7 +52,8 @@ resource "kubernetes_deployment_v1" "this" {
   }
 
   spec {
-    replicas = 1
+    replicas                  = 1
+    progress_deadline_seconds = var.start_seconds
 
     selector {
       match_labels = local.selector
@@ -221,11 +222,25 @@ resource "kubernetes_deployment_v1" "this" {
     }
   }
 
+  dynamic "timeouts" {
+    for_each = var.start_seconds[*]
+    content {
+      create = "${timeouts.value + 60}s"
+      update = "${timeouts.value + 60}s"
+    }
+  }
+
   lifecycle {
     ignore_changes = [
       spec[0].template[0].metadata[0].annotations["kubectl.kubernetes.io/restartedAt"],
       metadata[0].annotations["autopilot.gke.io/resource-adjustment"],
       metadata[0].annotations["autopilot.gke.io/warden-version"],
     ]
+
+    # The provider waits for any rollout to end, even one that undoes its own. Only the digest counts: a cluster may rewrite the registry.
+    postcondition {
+      condition     = anytrue([for container in self.spec[0].template[0].spec[0].container : endswith(container.image, split("@", var.image)[1])])
+      error_message = "The Deployment ${self.metadata[0].name} does not run ${var.image}. It was changed during the apply, for example by kubectl rollout undo. Apply the release that should run."
+    }
   }
 }

@@ -148,3 +148,14 @@ variable "secrets_revision" {
   default     = ""
   nullable    = false
 }
+
+variable "start_seconds" {
+  description = "How long a new pod may take to be scheduled, pulled and ready, before the apply fails; 600 by default."
+  type        = number
+  default     = null
+
+  validation {
+    condition     = var.start_seconds == null || try(tonumber(regex("^[0-9]+$", var.start_seconds)) >= 30, false)
+    error_message = "start_seconds is a fraction, or too short for a healthy pod. Write a whole number from 30."
+  }
+}

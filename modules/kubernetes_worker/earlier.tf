@@ -65,6 +65,7 @@ resource "kubernetes_deployment_v1" "earlier" {
         service_account_name             = kubernetes_service_account_v1.this.metadata[0].name
         automount_service_account_token  = false
         enable_service_links             = false
+        share_process_namespace          = var.share_process_namespace
         termination_grace_period_seconds = local.pod_grace
         node_selector                    = var.scheduling.node_selector
         priority_class_name              = var.scheduling.priority_class_name
@@ -317,6 +318,11 @@ resource "kubernetes_deployment_v1" "earlier" {
       metadata[0].annotations["autopilot.gke.io/resource-adjustment"],
       metadata[0].annotations["autopilot.gke.io/warden-version"],
     ]
+
+    postcondition {
+      condition     = anytrue([for container in self.spec[0].template[0].spec[0].container : endswith(container.image, split("@", each.value.containers[0].image)[1])])
+      error_message = "The Deployment ${self.metadata[0].name} does not run ${each.value.containers[0].image}. It was changed during the apply, for example by kubectl rollout undo. Apply the release that should run."
+    }
   }
 
   depends_on = [kubernetes_job_v1.migration, terraform_data.replay_verdict]

@@ -96,10 +96,15 @@ locals {
   longer_drain   = max(0, coalesce(var.drain_seconds, 0) - local.included_drain)
   pod_grace      = local.stop_pause + local.grace + local.longer_drain
 
-  # A pod may use the whole of its startup probe, after five minutes for scheduling and pulling. In a full cluster, it first waits
-  # until an old pod has finished its steps.
-  progress_deadline = local.probes.startup.interval * local.probes.startup.failures + 300 + local.longer_drain
-  rollout_timeout   = local.progress_deadline + 60 + local.longer_drain * (max(local.replicas.max, values(var.earlier_versions)[*].replicas...) - 1)
+  # By default a pod may use the whole of its startup probe, after five minutes for scheduling and pulling. In a full cluster, it
+  # first waits until an old pod has finished its steps.
+  start_seconds     = coalesce(var.start_seconds, local.probes.startup.interval * local.probes.startup.failures + 300)
+  progress_deadline = local.start_seconds + local.longer_drain
+
+  # Kubernetes begins its deadline anew with each pod, while Terraform's covers them all. The default start is long enough for that.
+  further_pods        = max(local.replicas.max, values(var.earlier_versions)[*].replicas...) - 1
+  further_pod_seconds = var.start_seconds == null ? local.longer_drain : local.progress_deadline + local.probes.readiness.interval
+  rollout_timeout     = local.progress_deadline + 60 + local.further_pods * local.further_pod_seconds
 }
 
 # The connections of one worker, and of all workers of each kept version.

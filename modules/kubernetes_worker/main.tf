@@ -45,6 +45,7 @@ resource "kubernetes_deployment_v1" "this" {
         service_account_name             = kubernetes_service_account_v1.this.metadata[0].name
         automount_service_account_token  = false
         enable_service_links             = false # a Service named provider would set PROVIDER_PORT, which looks like a misspelt setting
+        share_process_namespace          = var.share_process_namespace
         termination_grace_period_seconds = local.pod_grace
         node_selector                    = var.scheduling.node_selector
         priority_class_name              = var.scheduling.priority_class_name
@@ -297,6 +298,12 @@ resource "kubernetes_deployment_v1" "this" {
       metadata[0].annotations["autopilot.gke.io/resource-adjustment"],
       metadata[0].annotations["autopilot.gke.io/warden-version"],
     ]
+
+    # The provider waits for any rollout to end, even one that undoes its own. Only the digest counts: a cluster may rewrite the registry.
+    postcondition {
+      condition     = anytrue([for container in self.spec[0].template[0].spec[0].container : endswith(container.image, split("@", var.image)[1])])
+      error_message = "The Deployment ${self.metadata[0].name} does not run ${var.image}. It was changed during the apply, for example by kubectl rollout undo. Apply the release that should run."
+    }
 
     precondition {
       condition     = length(setsubtract(local.given, local.reserved_variables)) == length(local.given)

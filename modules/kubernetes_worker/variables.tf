@@ -457,6 +457,13 @@ variable "service_account_annotations" {
   nullable    = false
 }
 
+variable "share_process_namespace" {
+  description = "Whether the containers of a worker's pod share their processes. The worker is then not process 1, so a test can kill or freeze it through `kubectl exec`. Meant for staging: a sidecar can then read the worker's secrets."
+  type        = bool
+  default     = false
+  nullable    = false
+}
+
 variable "sidecars" {
   description = "Further containers of each replica by name, such as an OpenTelemetry collector. They share the worker's network, identity, volumes and security profile."
   type = map(object({
@@ -483,8 +490,19 @@ variable "sidecars" {
   }
 }
 
+variable "start_seconds" {
+  description = "How long a new worker may take to be scheduled, pulled and ready, before the apply fails; 1200 by default. The time begins anew with each worker, and what `drain_seconds` has above 15 is added. It stops no pod: a slower one still starts, and the next apply then succeeds."
+  type        = number
+  default     = null
+
+  validation {
+    condition     = var.start_seconds == null || try(tonumber(regex("^[0-9]+$", var.start_seconds)) >= 30, false)
+    error_message = "start_seconds is a fraction, or too short for a healthy pod. Write a whole number from 30."
+  }
+}
+
 variable "timeouts" {
-  description = "How long Terraform waits for the Deployment, such as `45m`. By default it waits until Kubernetes gives up on the rollout of one pod, and for each pod's `drain_seconds`."
+  description = "How long Terraform waits for the Deployment, such as `45m`. By default it waits until Kubernetes gives up on the rollout of one pod, and for each pod's `drain_seconds`. With `start_seconds`, it allows that time for every pod."
   type = object({
     create = optional(string)
     update = optional(string)

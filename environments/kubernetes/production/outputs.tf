@@ -32,3 +32,8 @@ output "registry" {
   description = "Where the images are pushed to."
   value       = var.foundation.registry.login_server
 }
+
+output "scrape_configs" {
+  description = "The scrape jobs for a Prometheus without the operator."
+  value       = module.workers.scrape_configs
+}

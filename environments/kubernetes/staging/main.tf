@@ -18,7 +18,7 @@ module "workers" {
     }
   }
 
-  foundation       = var.foundation
+  foundation       = merge({ share_process_namespace = true }, var.foundation) # the tests signal workers through kubectl exec
   release          = var.release
   runbook_base_url = var.runbook_base_url
 }
