@@ -1,8 +1,3 @@
-# A further server is taken to have as many connections as the first. It has only one service, so this budget covers it.
-locals {
-  wanted = sum(concat(values(var.other_connections), [for name in keys(var.services) : module.service[name].connections]))
-}
-
 output "access" {
   description = "The command with which a person on call opens the operator's prompt; null without a console."
   value       = one(module.console[*].access)
@@ -19,7 +14,12 @@ output "connections" {
 
   precondition {
     condition     = local.wanted <= local.database.connections
-    error_message = "The services may open ${local.wanted} connections (${join(", ", [for name in keys(var.services) : "${name} ${module.service[name].connections}"])}, APIs ${var.other_connections.api}, reserve ${var.other_connections.reserve}), and the server has ${local.database.connections}. Raise max_connections of the server and foundation.database.connections, or lower BUSINESS_CONNECTIONS and JOURNAL_CONNECTIONS of a service, its replicas.max, or the number of its earlier versions: a rollout can double them for a while, and a worker that gets none exits."
+    error_message = <<-EOT
+      The services may open ${local.wanted} connections (${join(", ", local.budget_items)}), and the server has ${local.database.connections}. Each worker counts twice, because a rollout can double them for a while, and one that gets no connection exits. Any of these helps:
+
+      - Raise max_connections of the server, and foundation.database.connections with it.
+      - ${join("\n- ", local.budget_advice)}
+    EOT
   }
 }
 

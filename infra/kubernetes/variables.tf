@@ -101,6 +101,7 @@ variable "services" {
       create_database       = optional(bool, false)
       port                  = optional(number)
       database_url_variable = optional(string)
+      journal_connections   = optional(number)
       metrics_path          = optional(string)
       health                = optional(object({ startup = optional(string), liveness = optional(string), readiness = optional(string), pause = optional(string) }))
       schemas               = optional(list(string))
@@ -198,7 +199,7 @@ variable "console" {
 }
 
 variable "other_connections" {
-  description = "Connections to the server besides those of workers: the APIs that submit work, and a reserve for people and the console."
+  description = "Connections to the server besides those of workers: the APIs that submit work, and a reserve for people and the console. If the server has only adopted applications, the default of `api` counts as 0; any other number counts in full."
   type = object({
     api     = optional(number, 40)
     reserve = optional(number, 20)

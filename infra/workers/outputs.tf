@@ -1,11 +1,3 @@
-# A further server has as many connections as the first, and only one service: this budget covers it.
-# An adopted application on a server of its own is not counted.
-locals {
-  budgeted  = { for name, service in var.services : name => module.service[name].connections if try(service.adopted.database_host, null) == null }
-  wanted    = sum(concat(values(var.other_connections), values(local.budgeted)))
-  available = local.database.connections
-}
-
 output "apps" {
   description = "The Container Apps, by service: that of its first database, its address if it has `expose`, and the names of the apps of its earlier versions."
   value = {
@@ -16,11 +8,16 @@ output "apps" {
 
 output "connections" {
   description = "The connection budget: what all services, the APIs and the reserve may open, and what the server has."
-  value       = { wanted = local.wanted, available = local.available }
+  value       = { wanted = local.wanted, available = local.database.connections }
 
   precondition {
-    condition     = local.wanted <= local.available
-    error_message = "The services may open ${local.wanted} connections (${join(", ", [for name, connections in local.budgeted : "${name} ${connections}"])}, APIs ${var.other_connections.api}, reserve ${var.other_connections.reserve}), and the server has ${local.available}. Raise max_connections of the database, lower replicas.max or connections of a service, or remove earlier_versions whose work is done: a deployment doubles them for a while, and a worker that gets none exits."
+    condition     = local.wanted <= local.database.connections
+    error_message = <<-EOT
+      The services may open ${local.wanted} connections (${join(", ", local.budget_items)}), and the server has ${local.database.connections}. Each worker counts twice, because a rollout can double them for a while, and one that gets no connection exits. Any of these helps:
+
+      - Raise database.max_connections in the foundation, and apply that first.
+      - ${join("\n- ", local.budget_advice)}
+    EOT
   }
 }
 

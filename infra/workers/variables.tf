@@ -54,6 +54,7 @@ variable "services" {
       application           = optional(string)
       port                  = optional(number)
       database_url_variable = optional(string)
+      journal_connections   = optional(number)
       database_host         = optional(string)
       health                = optional(object({ startup = optional(string), liveness = optional(string), readiness = optional(string) }))
       schemas               = optional(list(string))
@@ -169,7 +170,7 @@ variable "installation" {
 }
 
 variable "other_connections" {
-  description = "Connections to the server of those who are no workers: the APIs that submit work, and a reserve for people and the console."
+  description = "Connections to the server of those who are no workers: the APIs that submit work, and a reserve for people and the console. If the server has only adopted applications, the default of `api` counts as 0; any other number counts in full."
   type = object({
     api     = optional(number, 40)
     reserve = optional(number, 20)

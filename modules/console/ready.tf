@@ -3,7 +3,7 @@ resource "terraform_data" "ready" {
   provisioner "local-exec" {
     command     = "sh await-revision.sh"
     working_dir = "${path.module}/../shared"
-    environment = { RESOURCE = azurerm_container_app.this.id }
+    environment = { RESOURCE = azurerm_container_app.this.id, IMAGE = var.image }
   }
 
   lifecycle {

@@ -26,8 +26,10 @@ output "foundation" {
     namespace = { name = local.namespace, uid = local.uid }
     services  = local.services
 
-    # First revisions are left out, so that a new service replaces no pod of the others.
-    secrets_revision = join(",", [for key, secret in kubernetes_secret_v1.generated : "${key}=${secret.data_wo_revision}" if secret.data_wo_revision != 1])
+    # A Secret that was deleted comes back with new values and a new time. The migration must then set the passwords, too.
+    secrets_revision = jsonencode({
+      for key, secret in kubernetes_secret_v1.generated : key => [secret.data_wo_revision, try(secret.metadata[0].annotations["kesita/planned-at"], null)]
+    })
   }
 }
 

@@ -26,13 +26,18 @@ resource "kubernetes_secret_v1" "generated" {
   for_each = local.generated
 
   metadata {
-    name      = "${var.name}-${each.value.name}"
-    namespace = local.namespace
-    labels    = local.labels
+    name        = "${var.name}-${each.value.name}"
+    namespace   = local.namespace
+    labels      = local.labels
+    annotations = { "kesita/planned-at" = plantimestamp() }
   }
 
   data_wo          = { for key in each.value.keys : key => "K${uuid()}" }
   data_wo_revision = lookup(var.revisions, each.key, 1)
+
+  lifecycle {
+    ignore_changes = [metadata[0].annotations]
+  }
 }
 
 # Each revision is a new Secret. After an update that failed, the provider would record the revision and never send its value.

@@ -109,8 +109,9 @@ locals {
 
 # The connections of one worker, and of all workers of each kept version.
 locals {
-  # The settings of a service mean nothing to an adopted application. It has the SDK's default pool, and pools of its own.
-  adopted_connections = local.runtime.runtime_connections + local.settings.JOURNAL_CONNECTIONS.default + coalesce(var.extra_connections, 10)
+  # The settings of a service mean nothing to an adopted application. It has the SDK's pool, and pools of its own.
+  adopted_journal     = try(coalesce(var.adopted.journal_connections), local.settings.JOURNAL_CONNECTIONS.default)
+  adopted_connections = local.runtime.runtime_connections + local.adopted_journal + coalesce(var.extra_connections, 10)
   worker_connections  = var.adopted == null ? local.replica_connections : local.adopted_connections
 
   earlier_connections = [

@@ -137,11 +137,12 @@ variable "accepted_doubts" {
 }
 
 variable "adopted" {
-  description = "Set this for a DBOS application that has adopted Kesita. It has one login, so `database.worker` may also be `migration.owner`, and the migration runs `kesita adopt` for the AppName `application` (by default `service`). `schemas` and `tables` are accepted and not needed, because the fence covers every table. The application must listen on `port`, read its URL from `database_url_variable`, and serve `Runtime.Health` and the metrics at these paths. `health.pause` defaults to `pause` beside the liveness path."
+  description = "Set this for a DBOS application that has adopted Kesita. It has one login, so `database.worker` may also be `migration.owner`, and the migration runs `kesita adopt` for the AppName `application` (by default `service`). `schemas` and `tables` are accepted and not needed, because the fence covers every table. The application must listen on `port`, read its URL from `database_url_variable`, and serve `Runtime.Health` and the metrics at these paths. `health.pause` defaults to `pause` beside the liveness path. `journal_connections` only informs the output `connections`: if the application sets `dbos.Config.SystemDBPool`, write that pool's size plus 1 in place of the default, 20."
   type = object({
     application           = optional(string)
     port                  = optional(number, 8080)
     database_url_variable = optional(string, "DATABASE_URL")
+    journal_connections   = optional(number)
     metrics_path          = optional(string, "/metrics")
     health = optional(object({
       startup   = optional(string, "/health/startup")
@@ -167,6 +168,11 @@ variable "adopted" {
   validation {
     condition     = var.adopted == null || try(!can(regex("^(PGPASSWORD|PGSSLROOTCERT|KESITA_.*)$", regex("^[A-Za-z_][A-Za-z0-9_]*$", var.adopted.database_url_variable))), false)
     error_message = "adopted.database_url_variable cannot hold the URL. Write the name of the variable that the application reads it from, such as DBOS_SYSTEM_DATABASE_URL."
+  }
+
+  validation {
+    condition     = try(var.adopted.journal_connections >= 2 && floor(var.adopted.journal_connections) == var.adopted.journal_connections, true)
+    error_message = "adopted.journal_connections is below 2, or a fraction. Write the size of the SDK's pool plus 1."
   }
 }
 

@@ -165,7 +165,7 @@ resource "terraform_data" "earlier_ready" {
   provisioner "local-exec" {
     command     = "sh await-revision.sh"
     working_dir = "${path.module}/../shared"
-    environment = { RESOURCE = azurerm_container_app.earlier[each.key].id }
+    environment = { RESOURCE = azurerm_container_app.earlier[each.key].id, IMAGE = each.value.image }
   }
 
   lifecycle {

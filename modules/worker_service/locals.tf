@@ -60,10 +60,10 @@ locals {
   variables = merge(var.environment_variables, local.derived, local.moving)
 }
 
-# The connections of one replica. An adopted application has the SDK's default pool, and its own pools instead of the runtime's.
+# The connections of one replica. An adopted application has the SDK's pool, and its own pools instead of the runtime's.
 locals {
   worker_connections = var.adopted == null ? local.replica_connections : sum([
-    local.settings.JOURNAL_CONNECTIONS.default,
+    try(coalesce(var.adopted.journal_connections), local.settings.JOURNAL_CONNECTIONS.default),
     local.runtime.runtime_connections,
     coalesce(var.extra_connections, local.settings.BUSINESS_CONNECTIONS.default),
   ])

@@ -132,11 +132,12 @@ variable "accepted_doubts" {
 }
 
 variable "adopted" {
-  description = "Set for an existing DBOS application with one login, which is both `database.worker` and `migration.owner`. `application` is its AppName, by default `service`. It gets the URL in `database_url_variable` and the password in PGPASSWORD. `schemas` and `tables` are passed to `kesita adopt`."
+  description = "Set for an existing DBOS application with one login, which is both `database.worker` and `migration.owner`. `application` is its AppName, by default `service`. It gets the URL in `database_url_variable` and the password in PGPASSWORD. `schemas` and `tables` are passed to `kesita adopt`. `journal_connections` only informs the output `connections`: if the application sets `dbos.Config.SystemDBPool`, write that pool's size plus 1 in place of the default, 20."
   type = object({
     application           = optional(string)
     port                  = optional(number, 8080)
     database_url_variable = optional(string, "DATABASE_URL")
+    journal_connections   = optional(number)
     health = optional(object({
       startup   = optional(string, "/health/startup")
       liveness  = optional(string, "/health/live")
@@ -165,6 +166,11 @@ variable "adopted" {
   validation {
     condition     = var.adopted == null || !var.database.entra
     error_message = "An adopted application opens its own connections, so the module cannot sign it in with Entra. Leave entra out, and give it PGPASSWORD."
+  }
+
+  validation {
+    condition     = try(var.adopted.journal_connections >= 2 && floor(var.adopted.journal_connections) == var.adopted.journal_connections, true)
+    error_message = "adopted.journal_connections is below 2, or a fraction. Write the size of the SDK's pool plus 1."
   }
 }
 

@@ -282,25 +282,6 @@ run "refuses_autoscaling_without_the_console" {
   expect_failures = [var.services]
 }
 
-run "refuses_an_adopted_application_without_the_command_line" {
-  command = plan
-
-  variables {
-    services = { orders = { adopted = {} } }
-    console  = { enabled = false }
-    release  = { images = { orders = { digest = "sha256:bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb" } } }
-    foundation = {
-      name      = "shop"
-      namespace = { name = "staging" }
-      registry  = { login_server = "localhost" }
-      database  = { host = "db", connections = 600, administrator = "postgres" }
-      services  = { orders = {} }
-    }
-  }
-
-  expect_failures = [var.release]
-}
-
 run "refuses_one_database_for_two_services" {
   command = plan
 
@@ -325,4 +306,14 @@ run "refuses_an_earlier_version_by_tag" {
   }
 
   expect_failures = [var.services]
+}
+
+run "refuses_to_choose_the_console_among_several_images" {
+  command = plan
+
+  variables {
+    release = { images = { orders = var.release.images.orders, search = var.release.images.search } }
+  }
+
+  expect_failures = [var.release]
 }

@@ -65,3 +65,23 @@ run "refuses_what_the_foundation_has_not_prepared_and_names_that_collide" {
 
   expect_failures = [var.services]
 }
+
+run "an_adopted_application_needs_one_image_and_no_reserve_for_apis" {
+  command = plan
+
+  variables {
+    services   = { orders = { adopted = { journal_connections = 7 } } }
+    foundation = merge(var.foundation, { services = { orders = { adopted = true, secrets = {}, passwords = { owner = var.foundation.services.orders.passwords.owner } } } })
+    release    = { images = { orders = var.release.images.orders } }
+  }
+
+  assert {
+    condition     = local.migration_image.orders == "orders" && local.console_image == "orders"
+    error_message = "the release needs no kesita"
+  }
+
+  assert {
+    condition     = output.connections.wanted == 2 * 2 * (7 + 7 + 10) + 5 + 20
+    error_message = "its workers, the migration and the reserve"
+  }
+}

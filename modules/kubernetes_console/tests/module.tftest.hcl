@@ -116,3 +116,26 @@ run "refuses_a_service_with_one_login" {
 
   expect_failures = [var.services]
 }
+
+run "start_seconds_bound_the_wait_for_a_pod" {
+  command = plan
+
+  variables {
+    start_seconds = 120
+  }
+
+  assert {
+    condition     = kubernetes_deployment_v1.this.spec[0].progress_deadline_seconds == 120
+    error_message = "Kubernetes gives up after that time"
+  }
+}
+
+run "refuses_a_start_that_no_pod_can_meet" {
+  command = plan
+
+  variables {
+    start_seconds = 5
+  }
+
+  expect_failures = [var.start_seconds]
+}

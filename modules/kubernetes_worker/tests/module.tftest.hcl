@@ -1009,3 +1009,69 @@ run "an_unknown_kind_of_doubt_is_refused" {
 
   expect_failures = [var.accepted_doubts]
 }
+
+run "refuses_a_journal_without_connections" {
+  command = plan
+
+  variables {
+    adopted = { journal_connections = 0 }
+  }
+
+  expect_failures = [var.adopted]
+}
+
+run "start_seconds_bound_the_wait_for_a_pod" {
+  command = plan
+
+  variables {
+    start_seconds = 120
+  }
+
+  assert {
+    condition     = kubernetes_deployment_v1.this.spec[0].progress_deadline_seconds == 120
+    error_message = "Kubernetes gives up after that time"
+  }
+}
+
+run "refuses_a_start_that_no_pod_can_meet" {
+  command = plan
+
+  variables {
+    start_seconds = 5
+  }
+
+  expect_failures = [var.start_seconds]
+}
+
+run "a_short_start_leaves_time_for_every_replica_and_its_drain" {
+  command = plan
+
+  variables {
+    start_seconds = 120
+    drain_seconds = 615
+    replicas      = { min = 10 }
+  }
+
+  assert {
+    condition     = kubernetes_deployment_v1.this.spec[0].progress_deadline_seconds == 720
+    error_message = "a pod may have to wait for the room of an old one"
+  }
+
+  assert {
+    condition     = tonumber(trimsuffix(kubernetes_deployment_v1.this.timeouts.update, "s")) > 10 * 720
+    error_message = "Terraform waits for all of them"
+  }
+}
+
+run "staging_can_share_the_processes" {
+  command = plan
+
+  variables {
+    share_process_namespace = true
+  }
+
+  assert {
+    condition     = kubernetes_deployment_v1.this.spec[0].template[0].spec[0].share_process_namespace
+    error_message = "the worker is not process 1"
+  }
+}

@@ -204,3 +204,13 @@ run "refuses_what_the_worker_cannot_or_must_not_start_with" {
 
   expect_failures = [azurerm_container_app.this]
 }
+
+run "refuses_a_journal_without_connections" {
+  command = plan
+
+  variables {
+    adopted = { journal_connections = 0 }
+  }
+
+  expect_failures = [var.adopted]
+}
