@@ -97,6 +97,10 @@ named = $(if $(call given,KUBECONFIG),--kubeconfig "$$KUBECONFIG") $(if $(call g
 kubernetes: ## start a Kubernetes cluster, apply and test staging, and destroy it all; needs root, or KUBECONFIG=file (test/deployment/README.md)
 	@$(KUBERNETES) $(named) $(if $(call given,DEPLOYED),--deployed) $(if $(call given,ONLY),--only "$$ONLY") $(own)
 
+.PHONY: guide
+guide: ## follow docs/kubernetes.md in a local cluster, from a Go module to production and a rollback; needs root (test/deployment/README.md)
+	@$(KUBERNETES) --serve --guide $(if $(call given,ONLY),--only "$$ONLY")
+
 .PHONY: cluster
 cluster: ## keep a cluster with a registry and a database until Ctrl-C, to follow docs/kubernetes.md or run single scenarios in it
 	@$(KUBERNETES) --serve

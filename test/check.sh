@@ -63,7 +63,7 @@ infrastructure() {
 	install
 	stages providers terraform
 	together staging containers
-	stages kubernetes pipeline deployments
+	stages kubernetes guide pipeline deployments
 }
 
 nightly() {

@@ -3,6 +3,7 @@ locals {
 
   default_migration_args = var.adopted == null ? ["migrate", "--service", var.service, "--worker-login", var.database.worker] : flatten([
     ["adopt", "--application", coalesce(var.adopted.application, var.service), "--yes"],
+    var.adopted.create_database ? ["--create-database"] : [],
     [for schema in var.adopted.schemas : ["--schema", schema]],
     [for table in var.adopted.tables : ["--table", table]],
   ])

@@ -137,9 +137,10 @@ variable "accepted_doubts" {
 }
 
 variable "adopted" {
-  description = "Set this for a DBOS application that has adopted Kesita. It has one login, so `database.worker` may also be `migration.owner`, and the migration runs `kesita adopt` for the AppName `application` (by default `service`). `schemas` and `tables` are accepted and not needed, because the fence covers every table. The application must listen on `port`, read its URL from `database_url_variable`, and serve `Runtime.Health` and the metrics at these paths. `health.pause` defaults to `pause` beside the liveness path. `journal_connections` only informs the output `connections`: if the application sets `dbos.Config.SystemDBPool`, write that pool's size plus 1 in place of the default, 20."
+  description = "Set this for a DBOS application that has adopted Kesita. It has one login, so `database.worker` may also be `migration.owner`, and the migration runs `kesita adopt` for the AppName `application` (by default `service`). With `create_database` it first creates the login and the database, for which the migration needs `ADMIN_DATABASE_URL`. `schemas` and `tables` are accepted and not needed, because the fence covers every table. The application must listen on `port`, read its URL from `database_url_variable`, and serve `Runtime.Health` and the metrics at these paths. `health.pause` defaults to `pause` beside the liveness path. `journal_connections` only informs the output `connections`: if the application sets `dbos.Config.SystemDBPool`, write that pool's size plus 1 in place of the default, 20."
   type = object({
     application           = optional(string)
+    create_database       = optional(bool, false)
     port                  = optional(number, 8080)
     database_url_variable = optional(string, "DATABASE_URL")
     journal_connections   = optional(number)

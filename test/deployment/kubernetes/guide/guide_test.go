@@ -17,9 +17,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/cmd/kesita/release"
+	"github.com/kesita/platform/internal/verify/suite"
 	"github.com/kesita/platform/test/deployment/kubernetes/cluster"
 	"github.com/kesita/platform/test/deployment/release/actions"
-	"github.com/kesita/platform/test/deployment/verify/scenario"
 )
 
 func TestGuide(t *testing.T) {
@@ -42,7 +42,7 @@ func TestGuide(t *testing.T) {
 		m, p := begin(t, "shop", "PARTNER_URL")
 		m.reachProduction(t, "adopted", p)
 		s := &shop{team: m, partner: partner, database: connect(t, "shop_production"), first: m.requireReleaseRuns(t)}
-		scenario.Run(t, s, []scenario.Step[*shop]{
+		suite.Run(t, s, []suite.Step[*shop]{
 			{Name: "TheWorkflowReleasesANewMigration", Run: (*shop).secondRelease},
 			{Name: "ABrokenReleaseFailsItsApplyAndIsNotPromoted", Run: (*shop).brokenRelease},
 			{Name: "ARollbackRestoresTheFirstImage", Run: (*shop).rollBack},

@@ -15,25 +15,18 @@ import (
 
 // The roles of the further images of examples/shop. The image of the role shop has the version shop-v1.
 const (
-	// ShopKesita is the shop's own command line.
-	ShopKesita = "shop-kesita"
 	// ShopRebuilt is another image of the same code and version.
 	ShopRebuilt = "shop-rebuilt"
 	// ShopNext has the same code, and the version shop-v2.
 	ShopNext = "shop-next"
 	// ShopRenamed has the version shop-v3, in which the step charge is named pay.
 	ShopRenamed = "shop-renamed"
-	// ShopBroken passes the replay check, and exits when it starts its server.
-	ShopBroken = "shop-broken"
 )
 
 const shopModule = "examples/shop"
 
 // addShop adds the images of the shop. Those that differ only in a variable share one program, which saves compiling and loading it.
 func (b Builder) addShop(ctx context.Context, set Set) (err error) {
-	if set[ShopKesita], err = b.release(ctx, shopModule, "kesita"); err != nil {
-		return err
-	}
 	if set["shop"], err = b.release(ctx, shopModule, "shop"); err != nil {
 		return err
 	}
@@ -48,7 +41,6 @@ func (b Builder) addShop(ctx context.Context, set Set) (err error) {
 		ShopRebuilt: {set["shop"], "BUILD=2"},
 		ShopNext:    {set["shop"], "DBOS__APPVERSION=shop-v2"},
 		ShopRenamed: {renamed, "DBOS__APPVERSION=shop-v3"},
-		ShopBroken:  {set["shop"], "LISTEN=no-port"},
 	} {
 		if set[role], err = variant.base.with(variant.variable); err != nil {
 			return fmt.Errorf("make the image %s: %w", role, err)

@@ -14,9 +14,9 @@ import (
 	"github.com/kesita/platform/test/deployment/verify/scenario"
 )
 
-const invoicesRoot = "examples/invoices/kubernetes"
+const invoicesRoot = "test/deployment/kubernetes/suite/testdata/invoices"
 
-// deployInvoices applies the Kubernetes root of examples/invoices, with the recorder as its mail API.
+// deployInvoices deploys examples/invoices, with the recorder as its mail API.
 func (c *kubernetes) deployInvoices(t *testing.T) *site {
 	s := c.surround(t, "invoices", "invoices")
 	s.apply(t, invoicesRoot, release.Digests{"invoices": c.digests["invoices"]}, map[string]any{

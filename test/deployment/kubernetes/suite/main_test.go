@@ -66,7 +66,6 @@ var (
 	adoptedSteps = []scenario.Step[*shop]{
 		{Name: "AnAdoptedApplicationRunsWithItsConsoleAndAlerts", Run: (*shop).runsAsAFullUser},
 		{Name: "AnAdoptedApplicationIsVerifiedAndItsAlertDelivered", Run: (*shop).teamVerifies},
-		{Name: "AFailedRolloutFailsTheNextApplyToo", Run: (*shop).rolloutFails},
 	}
 	deploySteps = []scenario.Step[*shop]{
 		{Name: "ADeployRepeatsNoStepAndRefusesNoRequest", Run: (*shop).deployRepeatsNoStep},

@@ -10,13 +10,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gruntwork-io/terratest/modules/terraform"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/cmd/kesita/release"
-	"github.com/kesita/platform/test/deployment/kubernetes/images"
 	"github.com/kesita/platform/test/deployment/verify/request"
 	"github.com/kesita/platform/test/deployment/verify/scenario"
 )
@@ -31,7 +29,7 @@ func (c *kubernetes) deployShop(t *testing.T, suffix string) *shop {
 	s := &shop{site: c.surround(t, suffix, "shop")}
 	s.nodeSelector = c.homeSelector
 	s.createLogin(t)
-	s.apply(t, "examples/shop/kubernetes", s.releaseOf("shop"), map[string]any{
+	s.apply(t, "test/deployment/kubernetes/suite/testdata/shop", s.releaseOf("shop"), map[string]any{
 		"shop": map[string]any{"environment_variables": map[string]string{"PARTNER_URL": s.url("recorder")}},
 	})
 	var err error
@@ -61,7 +59,7 @@ func (s *shop) createLogin(t *testing.T) {
 
 // releaseOf returns the release in which the workers run the image of this role.
 func (s *shop) releaseOf(role string) release.Digests {
-	return release.Digests{"shop": s.digests[role], "kesita": s.digests[images.ShopKesita]}
+	return release.Digests{"shop": s.digests[role]}
 }
 
 // post calls a route of the shop. It tries again, because the API server's proxy may choose a pod that is stopping.
@@ -116,25 +114,4 @@ func (s *shop) teamVerifies(t *testing.T) {
 	require.GreaterOrEqual(t, at, 0, "the receiver was not notified of a lost worker")
 	require.Equal(t, "shop", notified[at].Labels["application"])
 	require.Equal(t, runbooks+"/executor_watchdog.md", notified[at].Annotations["runbook_url"])
-}
-
-func (s *shop) rolloutFails(t *testing.T) {
-	old := s.workerNames(t, "shop")
-	// By default, an apply would wait twenty minutes for the pod.
-	restore := s.configure(t, `timeouts = { update = "30s" }`)
-	require.NoError(t, s.releaseOf(images.ShopBroken).Write(s.options.TerraformDir))
-	for _, apply := range []string{"first", "second"} {
-		said, err := terraform.ApplyContextE(t, t.Context(), s.options)
-		require.Error(t, err, "the %s apply of a release that does not run", apply)
-		require.Contains(t, said, "kubernetes_deployment_v1.this", "the %s apply failed, but not at the rollout", apply)
-	}
-	scenario.Await(t, "the new pod has crashed", func() bool {
-		return slices.ContainsFunc(s.workers(t, "shop"), func(p pod) bool { return p.restarts() > 0 && !slices.Contains(old, p.Metadata.Name) })
-	})
-	s.requireAnOrderIsShipped(t)
-
-	restore()
-	s.release(t, s.releaseOf("shop"))
-	require.Equal(t, old, s.workerNames(t, "shop"), "the old workers have run throughout")
-	scenario.RequireEmptyPlan(t, s.options)
 }
