@@ -104,6 +104,10 @@ named = $(if $(call given,KUBECONFIG),--kubeconfig "$$KUBECONFIG") $(if $(call g
 kubernetes: ## start a Kubernetes cluster, apply and test staging, and destroy it all; needs root, or KUBECONFIG=file (test/deployment/README.md)
 	@$(KUBERNETES) $(named) $(if $(call given,DEPLOYED),--deployed) $(if $(call given,ONLY),--only "$$ONLY") $(own)
 
+.PHONY: guide
+guide:
+	@$(KUBERNETES) --serve --guide $(if $(call given,ONLY),--only "$$ONLY")
+
 .PHONY: cluster
 cluster:
 	@$(KUBERNETES) --serve

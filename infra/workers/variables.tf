@@ -54,6 +54,7 @@ variable "services" {
       application           = optional(string)
       port                  = optional(number)
       database_url_variable = optional(string)
+      journal_connections   = optional(number)
       database_host         = optional(string)
       health                = optional(object({ startup = optional(string), liveness = optional(string), readiness = optional(string) }))
       schemas               = optional(list(string))
@@ -156,7 +157,7 @@ variable "alert_tuning" {
 }
 
 variable "console" {
-  description = "Whether the console runs, and the name of its image in `release`: `kesita`, or that of a service which has the operator's commands. For `behind_sign_in` see modules/console."
+  description = "Whether the console runs, and the name of its image in `release`: `kesita`, or that of a service which has the operator's commands. If the release has no `kesita` and all services have one image, that image takes its place. For `behind_sign_in` see modules/console."
   type        = object({ enabled = optional(bool, true), image = optional(string, "kesita"), behind_sign_in = optional(bool, false) })
   default     = {}
   nullable    = false
@@ -169,7 +170,7 @@ variable "installation" {
 }
 
 variable "other_connections" {
-  description = "Connections to the server of those who are no workers: the APIs that submit work, and a reserve for people and the console."
+  description = "Connections to the server of those who are no workers: the APIs that submit work, and a reserve for people and the console. If the server has only adopted applications, the default of `api` counts as 0; any other number counts in full."
   type = object({
     api     = optional(number, 40)
     reserve = optional(number, 20)

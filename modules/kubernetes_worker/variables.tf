@@ -137,11 +137,13 @@ variable "accepted_doubts" {
 }
 
 variable "adopted" {
-  description = "Set this for a DBOS application that has adopted Kesita. It has one login, so `database.worker` may also be `migration.owner`, and the migration runs `kesita adopt` for the AppName `application` (by default `service`). `schemas` and `tables` are accepted and not needed, because the fence covers every table. The application must listen on `port`, read its URL from `database_url_variable`, and serve `Runtime.Health` and the metrics at these paths. `health.pause` defaults to `pause` beside the liveness path."
+  description = "Set this for a DBOS application that has adopted Kesita. It has one login, so `database.worker` may also be `migration.owner`, and the migration runs `kesita adopt` for the AppName `application` (by default `service`). With `create_database` it first creates the login and the database, for which the migration needs `ADMIN_DATABASE_URL`. `schemas` and `tables` are accepted and not needed, because the fence covers every table. The application must listen on `port`, read its URL from `database_url_variable`, and serve `Runtime.Health` and the metrics at these paths. `health.pause` defaults to `pause` beside the liveness path. `journal_connections` only informs the output `connections`: if the application sets `dbos.Config.SystemDBPool`, write that pool's size plus 1 in place of the default, 20."
   type = object({
     application           = optional(string)
+    create_database       = optional(bool, false)
     port                  = optional(number, 8080)
     database_url_variable = optional(string, "DATABASE_URL")
+    journal_connections   = optional(number)
     metrics_path          = optional(string, "/metrics")
     health = optional(object({
       startup   = optional(string, "/health/startup")
@@ -167,6 +169,11 @@ variable "adopted" {
   validation {
     condition     = var.adopted == null || try(!can(regex("^(PGPASSWORD|PGSSLROOTCERT|KESITA_.*)$", regex("^[A-Za-z_][A-Za-z0-9_]*$", var.adopted.database_url_variable))), false)
     error_message = "adopted.database_url_variable cannot hold the URL. Write the name of the variable that the application reads it from, such as DBOS_SYSTEM_DATABASE_URL."
+  }
+
+  validation {
+    condition     = try(var.adopted.journal_connections >= 2 && floor(var.adopted.journal_connections) == var.adopted.journal_connections, true)
+    error_message = "adopted.journal_connections is below 2, or a fraction. Write the size of the SDK's pool plus 1."
   }
 }
 
@@ -457,6 +464,13 @@ variable "service_account_annotations" {
   nullable    = false
 }
 
+variable "share_process_namespace" {
+  description = "Whether the containers of a worker's pod share their processes. The worker is then not process 1, so a test can kill or freeze it through `kubectl exec`. Meant for staging: a sidecar can then read the worker's secrets."
+  type        = bool
+  default     = false
+  nullable    = false
+}
+
 variable "sidecars" {
   description = "Further containers of each replica by name, such as an OpenTelemetry collector. They share the worker's network, identity, volumes and security profile."
   type = map(object({
@@ -483,8 +497,19 @@ variable "sidecars" {
   }
 }
 
+variable "start_seconds" {
+  description = "How long a new worker may take to be scheduled, pulled and ready, before the apply fails; 1200 by default. The time begins anew with each worker, and what `drain_seconds` has above 15 is added. It stops no pod: a slower one still starts, and the next apply then succeeds."
+  type        = number
+  default     = null
+
+  validation {
+    condition     = var.start_seconds == null || try(tonumber(regex("^[0-9]+$", var.start_seconds)) >= 30, false)
+    error_message = "start_seconds is a fraction, or too short for a healthy pod. Write a whole number from 30."
+  }
+}
+
 variable "timeouts" {
-  description = "How long Terraform waits for the Deployment, such as `45m`. By default it waits until Kubernetes gives up on the rollout of one pod, and for each pod's `drain_seconds`."
+  description = "How long Terraform waits for the Deployment, such as `45m`. By default it waits until Kubernetes gives up on the rollout of one pod, and for each pod's `drain_seconds`. With `start_seconds`, it allows that time for every pod."
   type = object({
     create = optional(string)
     update = optional(string)
