@@ -52,7 +52,8 @@ resource "kubernetes_secret_v1" "given" {
   }
 
   # A saved plan can be applied without a value that it was made with. Kubernetes then refuses this key, and quotes it.
-  data_wo          = local.has_value[each.key] ? { value = var.secret_values[each.key] } : { "secret_values has no value for ${each.key}" = "" }
+  # Both cases are sensitive, or the first plan without the value would show a change.
+  data_wo          = sensitive(local.has_value[each.key] ? { value = var.secret_values[each.key] } : { "secret_values has no value for ${each.key}" = "" })
   data_wo_revision = 1
 
   lifecycle {
@@ -61,7 +62,7 @@ resource "kubernetes_secret_v1" "given" {
 
     # Only the plan that creates the Secret finds its own time in it.
     postcondition {
-      condition     = local.has_value[each.key] || try(self.metadata[0].annotations["kesita/planned-at"], "") != plantimestamp()
+      condition     = try(local.has_value[each.key] || self.metadata[0].annotations["kesita/planned-at"] != plantimestamp(), true)
       error_message = "The secret \"${each.key}\" must be written, and secret_values has no value for it. Give it to this plan and to its apply, for example with TF_VAR_secrets='{\"${each.key}\": \"...\"}'. Later plans do not need it."
     }
   }
