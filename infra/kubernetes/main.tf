@@ -184,7 +184,9 @@ module "console" {
   secrets_revision   = var.foundation.secrets_revision
   ephemeral_storage  = var.foundation.ephemeral_storage
   installation       = local.installation
-  start_seconds      = var.start_seconds
+
+  # The console starts after the workers, and waits for no database.
+  start_seconds = var.start_seconds == null ? null : max(30, ceil(var.start_seconds / 2))
 
   image                  = lookup(local.images, local.console_image, "") # var.release is refused without it, but tflint evaluates this first
   program                = local.console_image

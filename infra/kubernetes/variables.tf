@@ -214,7 +214,7 @@ variable "other_connections" {
 }
 
 variable "start_seconds" {
-  description = "How long a new pod of a worker or the console may take to be scheduled, pulled and ready, before the apply fails. With 100, a release that crashes at its start fails within three minutes, unless its migration, replay check or `drain_seconds` are long. By default a worker has 1200 and the console 600. See modules/kubernetes_worker."
+  description = "How long a new worker may take to be scheduled, pulled and ready, before the apply fails; 1200 by default. The console gets half of it, and at least 30. With 100, a release that crashes at its start fails within three minutes, unless its migration, replay check or `drain_seconds` are long. See modules/kubernetes_worker."
   type        = number
   default     = null
 }
