@@ -21,17 +21,18 @@ without() { go list -e -find $ci $1 | grep -vxFf <(go list -e -find $ci $2); }
 
 # In each list the longest package comes first, because go test starts them in this order.
 # "test" needs nothing but Go, and must stay within five minutes on two cores.
-core="./test/failure/suite ./test/roundtrip $(without './coordination/... ./internal/...' './coordination ./coordination/workflow/... ./internal/postgres')"
+tooling='./internal/postgres ./internal/deploy/... ./internal/verify/...'
+core="./test/failure/suite ./test/roundtrip $(without './coordination/... ./internal/...' "./coordination ./coordination/workflow/... $tooling")"
 library='./coordination ./coordination/workflow/... ./worker/migrate ./worker/app ./worker/metrics/... ./worker/hosts ./worker/internal/...'
-commands='./cmd/kesita/command ./worker/operator/... ./cmd/kesita/release ./internal/postgres'
+commands="./cmd/kesita/command ./worker/operator/... ./cmd/kesita/release ./infra/verify $tooling"
 samples='./worker/product/... ./worker/corpus/... ./worker/document/... ./cmd/provider/... ./test/scenario ./test/scenario/evidence'
 documents='./test/documents ./test/documents/policy ./test/documents/alerts ./test/nemesis/mutants'
 processes='./test/failure/sdk ./test/documents/runbooks ./worker/dev ./test/newcomer ./test/failure/differential'
 terraform='./test/deployment/terraform ./test/deployment/azure/terraform ./test/deployment/release'
 
-# "slow" runs these tests of the first four lists. They cannot have the tag nightly, because quick tests need their files.
+# "slow" runs these tests of core, library, commands and samples. They cannot have the tag nightly, because quick tests need their files.
 slow_tests='^Test(TheCostOf|AWeakenedGuardIsFoundByTrying|AHoleInTheFence|.*HoweverBusy|Calendar_AgreesWithAClock)|^TestRecovery$/^TenThousand'
-# "deployments" runs these tests of the last list. They rehearse whole releases, or repeat an apply for each fault of Azure.
+# "deployments" runs these tests of terraform. They rehearse whole releases, or repeat an apply for each fault of Azure.
 rehearsals='^Test(AReleaseGoesFromAMerge|Kubernetes_AReleaseGoesFromAMerge|AnApplySurvivesWhat|TheNextApplyCompletes)'
 
 status=0

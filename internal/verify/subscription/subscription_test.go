@@ -1,5 +1,3 @@
-//go:build infrastructure
-
 package subscription_test
 
 import (

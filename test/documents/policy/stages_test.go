@@ -80,6 +80,9 @@ func selectionsOfTarget(t *testing.T, files map[string]string, target string) (a
 		if strings.Contains(files["Makefile"], "$(STAGE) "+stage+"\n") {
 			all = append(all, selectionsOf(t, stage)...)
 		}
+		if stage == "guide" {
+			all = append(all, selection{tags: "infrastructure", skip: "^$", packages: []string{"test/deployment/kubernetes/guide"}})
+		}
 		if stage == "kubernetes" { // the program that runs the cluster has a pattern for each part of its suite
 			for _, part := range regexp.MustCompile(`"(\^Test[^"]*)"`).FindAllStringSubmatch(files["test/deployment/kubernetes/part.go"], -1) {
 				all = append(all, selection{tags: "infrastructure", run: part[1], skip: "^$", packages: []string{"test/deployment/kubernetes/suite"}})

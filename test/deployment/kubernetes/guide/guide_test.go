@@ -1,3 +1,5 @@
+//go:build infrastructure
+
 // Package guide_test follows the commands of docs/kubernetes.md in a real cluster, in repositories outside the checkout. make guide runs
 // it in the shell of make cluster. See test/deployment/README.md.
 package guide_test

@@ -1,3 +1,5 @@
+//go:build infrastructure
+
 package guide_test
 
 import (
