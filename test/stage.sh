@@ -22,7 +22,7 @@ without() { go list -e -find $ci $1 | grep -vxFf <(go list -e -find $ci $2); }
 # In each list the longest package comes first, because go test starts them in this order.
 # "test" needs nothing but Go, and must stay within five minutes on two cores.
 tooling='./internal/postgres ./internal/deploy/... ./internal/verify/...'
-core="./test/failure/suite ./test/roundtrip $(without './coordination/... ./internal/...' "./coordination ./coordination/workflow/... $tooling")"
+core() { echo "./test/failure/suite ./test/roundtrip $(without './coordination/... ./internal/...' "./coordination ./coordination/workflow/... $tooling")"; }
 library='./coordination ./coordination/workflow/... ./worker/migrate ./worker/app ./worker/metrics/... ./worker/hosts ./worker/internal/...'
 commands="./cmd/kesita/command ./worker/operator/... ./cmd/kesita/release ./infra/verify $tooling"
 samples='./worker/product/... ./worker/corpus/... ./worker/document/... ./cmd/provider/... ./test/scenario ./test/scenario/evidence'
@@ -37,11 +37,11 @@ rehearsals='^Test(AReleaseGoesFromAMerge|Kubernetes_AReleaseGoesFromAMerge|AnApp
 
 status=0
 case "${1:-}" in
-test) run -p 3 -skip "$slow_tests" -timeout 20m $core ;;
+test) run -p 3 -skip "$slow_tests" -timeout 20m $(core) ;;
 suite) run ./test/failure/suite ;;
 library | commands | samples | documents) run $ci -p 2 -skip "$slow_tests" -timeout 20m ${!1} ;;
 others)
-	named="$core $library $commands $samples $documents $processes ./test/failure ./test/compat/... ./test/deployment/terraform"
+	named="$(core) $library $commands $samples $documents $processes ./test/failure ./test/compat/... ./test/deployment/terraform"
 	run $ci -p 2 -timeout 20m $(without ./... "$named")
 	;;
 
@@ -65,7 +65,7 @@ deployments)
 
 slow)
 	tagged=$(grep -rl '^//go:build nightly' cmd coordination internal worker | xargs sed -n 's/^func \(Test[^(]*\)(.*/^\1$/p' | paste -sd '|' -)
-	run $all -p 2 -run "$tagged|$slow_tests" -timeout 20m $core $library $commands $samples || status=$?
+	run $all -p 2 -run "$tagged|$slow_tests" -timeout 20m $(core) $library $commands $samples || status=$?
 	run $all -p 2 -timeout 20m ./test/failure/{memory,scale} ./test/documents/recovery
 	;;
 race)

@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -83,24 +82,22 @@ func (b bench) publish(t *testing.T, folders string) string {
 	return "file://" + b.folder
 }
 
-// The UID is left out, because checking it needs a cluster.
-func TestKubernetes_TheGuideWritesAConfigurationThatPlans(t *testing.T) {
+// The examples are what kesita init writes.
+func TestKubernetes_TheExamplesPlanFromNothing(t *testing.T) {
 	t.Parallel()
-	b := newBench(t)
-	repository := b.publish(t, "modules infra")
-	steps := regexp.MustCompile("(?s)```sh\n(cat >.*?)```").FindAllStringSubmatch(read(t, "docs/kubernetes.md"), -1)
-	require.Len(t, steps, 2)
-	for _, step := range steps {
-		b.shell(t, "outside", regexp.MustCompile(`, "uid": "[^"]*"`).ReplaceAllString(step[1], ""),
-			"KESITA="+repository, "COMMIT=v1", "REGISTRY=registry.example.com/acme", "DATABASE_HOST=db.example.com")
-	}
-	plan := b.plan(t, "outside", releaseOf("invoices"))
-	require.Equal(t, map[string]string{
-		"shop-invoices": "invoices", "shop-invoices-migration": "invoices migrate", "shop-console": "invoices console --address :8080",
-		"shop-invoices-replay-check": "invoices replay gate",
-	}, podCommands(t, plan))
-	for _, created := range regexp.MustCompile(`\| secret (\S+)`).FindAllStringSubmatch(read(t, "docs/kubernetes.md"), -1) {
-		assert.Contains(t, plan.text, `"name":"`+created[1]+`"`, "a pod refers to the Secret that the guide creates")
+	for name, c := range map[string]struct{ secret, migration, check string }{
+		"invoices": {"MAIL_URL", "invoices migrate", "invoices replay gate"},
+		"shop":     {"PARTNER_URL", "shop adopt --application shop --yes", "shop"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			plan := newBench(t).plan(t, "examples/"+name+"/deploy/staging", releaseOf(name),
+				fmt.Sprintf(`-var=secrets={ administrator = "a", "%s/%s" = "b" }`, name, c.secret))
+			workers := name + "-" + name
+			assert.Equal(t, map[string]string{
+				workers: name, workers + "-migration": c.migration, workers + "-replay-check": c.check, name + "-console": name + " console --address :8080",
+			}, podCommands(t, plan))
+		})
 	}
 }
 
@@ -113,27 +110,13 @@ func TestKubernetes_TheRootsRunTheirServicesAndHoldNoSecret(t *testing.T) {
 		"shop-product-replay-check": "product replay gate", "shop-corpus-replay-check": "corpus replay gate",
 		"shop-console": "kesita console --address :8080",
 	}
-	for folder, c := range map[string]struct {
-		services string
-		commands map[string]string
-	}{
-		"environments/kubernetes/staging":    {bundled, ours},
-		"environments/kubernetes/production": {bundled, ours},
-		"examples/shop/kubernetes": {`shop = { environment_variables = { PARTNER_URL = "https://example.com" } }`, map[string]string{
-			"shop-shop": "shop", "shop-shop-migration": "kesita adopt --application shop --yes", "shop-shop-replay-check": "shop",
-			"shop-console": "kesita console --address :8080",
-		}},
-		"examples/invoices/kubernetes": {"invoices = {}", map[string]string{
-			"shop-invoices": "invoices", "shop-invoices-migration": "invoices migrate", "shop-console": "invoices console --address :8080",
-			"shop-invoices-replay-check": "invoices replay gate",
-		}},
-	} {
+	for _, folder := range []string{"environments/kubernetes/staging", "environments/kubernetes/production"} {
 		t.Run(folder, func(t *testing.T) {
 			t.Parallel()
-			plan := newBench(t).plan(t, folder, releaseOf("product", "corpus", "kesita", "invoices", "shop"), "-var=runbook_base_url=https://example.com",
+			plan := newBench(t).plan(t, folder, releaseOf("product", "corpus", "kesita"), "-var=runbook_base_url=https://example.com",
 				`-var=foundation={ name = "shop", namespace = { name = "shop" }, registry = { login_server = "localhost" },
-					database = { host = "db", connections = 366 }, services = { `+c.services+` } }`)
-			assert.Equal(t, c.commands, podCommands(t, plan))
+					database = { host = "db", connections = 366 }, services = { `+bundled+` } }`)
+			assert.Equal(t, ours, podCommands(t, plan))
 			assert.NotContains(t, plan.text, "kubernetes_secret", "neither a resource nor a data source")
 			assert.NotContains(t, plan.text, `"name":"ADMIN_DATABASE_PASSWORD"`, "without an administrator, no pod needs that Secret")
 		})
@@ -143,7 +126,7 @@ func TestKubernetes_TheRootsRunTheirServicesAndHoldNoSecret(t *testing.T) {
 // A single pod that still verified the name could not reach an ordinary Cloud SQL instance.
 func TestKubernetes_WithoutVerifyHostEveryURLChecksOnlyTheAuthority(t *testing.T) {
 	t.Parallel()
-	plan := newBench(t).plan(t, "examples/invoices/kubernetes", releaseOf("invoices"), "-var=runbook_base_url=https://example.com",
+	plan := newBench(t).plan(t, "infra/kubernetes", releaseOf("invoices"), "-var=services={ invoices = {} }", "-var=runbook_base_url=https://example.com",
 		`-var=foundation={ name = "shop", namespace = { name = "shop" }, registry = { login_server = "localhost" }, services = { invoices = {} },
 			database = { host = "db", connections = 366, administrator = "postgres", certificate_authority = { secret = "ca", verify_host = false } } }`)
 	for _, login := range []string{"postgres", "invoices_owner", "invoices_worker", "invoices_reader"} {

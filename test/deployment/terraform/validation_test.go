@@ -44,7 +44,7 @@ func TestValidations_RefuseBadInputsWithoutAProvider(t *testing.T) {
 	t.Parallel()
 	b, ofVariables := newBench(t), regexp.MustCompile(`expect_failures += \[(\s*var\.\w+,?)+\s*\]`)
 	for _, folder := range tested(t) {
-		if !needsPinnedAzurerm(folder) {
+		if !needsPinnedAzurerm(folder) || !strings.Contains(variablesOf(t, folder), "validation {") {
 			continue
 		}
 		t.Run(folder, func(t *testing.T) {
