@@ -68,8 +68,9 @@ from_conda() {
 	touch "$folder/complete"
 }
 
-command -v terraform >/dev/null || from_conda terraform terraform=1.11 || {
-	echo "setup: install Terraform 1.11 or newer (developer.hashicorp.com/terraform/install), or micromamba, which then fetches it" >&2
+# conda-forge's only 1.11 is 1.11.2, whose mock providers fail on write-only arguments.
+command -v terraform >/dev/null || from_conda terraform terraform=1.13 || {
+	echo "setup: install Terraform 1.11.4 or newer (developer.hashicorp.com/terraform/install), or micromamba, which then fetches it" >&2
 	exit 1
 }
 # `make modules` installs the provider for Kubernetes itself. Change this version and that in test/deployment/terraform together.

@@ -24,7 +24,7 @@ const prebuiltAzurerm = "4.74.0"
 
 // needsPinnedAzurerm reports whether a folder uses arguments that the prebuilt release lacks.
 func needsPinnedAzurerm(folder string) bool {
-	return slices.Contains([]string{"modules/network", "modules/registry", "infra/foundation"}, folder)
+	return slices.Contains([]string{"modules/environment", "modules/network", "modules/registry", "infra/foundation"}, folder)
 }
 
 func usesAzurerm(t *testing.T, folder string) bool {
