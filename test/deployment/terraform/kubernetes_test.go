@@ -91,7 +91,9 @@ func TestKubernetes_TheExamplesPlanFromNothing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			plan := newBench(t).plan(t, "examples/"+name+"/deploy/staging", releaseOf(name),
+			b, folder := newBench(t), "examples/"+name+"/deploy/staging"
+			b.write(t, folder+"/context_override.tf", `provider "kubernetes" { config_context = null }`) // there is no kubeconfig
+			plan := b.plan(t, folder, releaseOf(name),
 				fmt.Sprintf(`-var=secrets={ administrator = "a", "%s/%s" = "b" }`, name, c.secret))
 			workers := name + "-" + name
 			assert.Equal(t, map[string]string{
