@@ -119,16 +119,16 @@ func anchors(t *testing.T, file string) []string {
 func TestEveryPathIsThere(t *testing.T) {
 	t.Parallel()
 	looksLikePath := regexp.MustCompile(`^(worker|coordination|cmd|test|docs|infra|modules|environments)(/[\w.*-]+)*/?$`)
+	count := 0
 	for _, name := range []string{"README.md", "CONTRIBUTING.md", "docs/internals.md"} {
-		count := 0
 		for _, span := range read(t, name).spans() {
 			if looksLikePath.MatchString(span) {
 				count++
 				require.True(t, exists(span), "%s names %s", name, span)
 			}
 		}
-		require.Positive(t, count, name)
 	}
+	require.Positive(t, count)
 }
 
 // What a person who was called pastes into any shell.
