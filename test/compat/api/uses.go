@@ -94,7 +94,10 @@ func (p *program) qualifier(pkg *types.Package) string {
 	return p.imports[pkg.Path()]
 }
 
-func (p *program) spell(t types.Type) string { return types.TypeString(t, p.qualifier) }
+// spell writes a type as Go. The compiler names the results of a function that returns from a loop over an iterator #rv1, #rv2 and so on.
+func (p *program) spell(t types.Type) string {
+	return strings.ReplaceAll(types.TypeString(t, p.qualifier), "#rv", "_rv")
+}
 
 // declaration adds the uses of one exported name.
 func (p *program) declaration(object types.Object) {

@@ -162,6 +162,11 @@ func (d depot) awaitNoErrors() {
 	})
 }
 
+// needsGuards reports whether a release fences an adopted database with triggers. Later ones fence its sessions.
+func needsGuards(t *testing.T, r compat.Release) bool {
+	return !has(t, r, "coordination/lease/sql/sessions.sql")
+}
+
 func TestAdoptedDatabase_KeepsEveryRowAndFinishesAllWork(t *testing.T) {
 	t.Parallel()
 	compat.ForEach(t, compat.Adopted, func(t *testing.T, r compat.Release) {
@@ -192,9 +197,11 @@ func TestAdoptedDatabase_KeepsEveryRowAndFinishesAllWork(t *testing.T) {
 		rows.Forget("dbos.workflow_status", "held") // the journal's status for held work is no promise; release checks that it stays held
 		d.adopt(d.current)
 		d.adopt(d.current)
-		require.True(t, d.hasGuards(), "the killed process may only be frozen")
+		require.Equal(t, needsGuards(t, r), d.hasGuards(), "the killed process may only be frozen")
 		r.Refuse(t, compat.Adopted, rows.Losses(t))
-		d.removeGuards()
+		if needsGuards(t, r) {
+			d.removeGuards()
+		}
 		fresh := depot{Server: installation.StartServer(t), t: t}
 		fresh.url = fresh.CreateApplication(depotName, depotTables)
 		fresh.adopt(d.current)
@@ -224,7 +231,7 @@ func TestAdoptedDatabase_BothVersionsShareTheWorkAndARollbackFinishesIt(t *testi
 		t.Log("adopt runs while an old process has work, and that goes on afterwards")
 		d.adopt(d.current)
 		d.must(d.current.kesita, "adopt", "--application", depotName, "--yes", "--assume-stopped")
-		require.True(t, d.hasGuards(), "the old process depends on them")
+		require.Equal(t, needsGuards(t, r), d.hasGuards(), "they stay if the old process depends on them")
 		d.submit("brief", "after")
 		d.finish("after")
 
@@ -235,11 +242,13 @@ func TestAdoptedDatabase_BothVersionsShareTheWorkAndARollbackFinishesIt(t *testi
 			d.beginMisfit()
 		}
 
-		t.Log("the triggers go while the new process runs, and an old one then refuses to start")
-		d.removeGuards()
-		refused := d.run(d.old.program)
-		require.NotZero(t, refused.Status)
-		require.Contains(t, refused.Stdout+refused.Stderr, "run kesita adopt of the same release")
+		if needsGuards(t, r) {
+			t.Log("the triggers go while the new process runs, and an old one then refuses to start")
+			d.removeGuards()
+			refused := d.run(d.old.program)
+			require.NotZero(t, refused.Status)
+			require.Contains(t, refused.Stdout+refused.Stderr, "run kesita adopt of the same release")
+		}
 		current.Stop()
 
 		t.Log("the rollback runs the old adopt again, and an old process takes over from a new one, also what that has held or parked")
