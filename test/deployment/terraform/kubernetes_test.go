@@ -85,9 +85,10 @@ func (b bench) publish(t *testing.T, folders string) string {
 // The examples are what kesita init writes.
 func TestKubernetes_TheExamplesPlanFromNothing(t *testing.T) {
 	t.Parallel()
+	const logins = "--api-login invoices_staging_api --reader-login invoices_staging_reader --worker-login invoices_staging_worker"
 	for name, c := range map[string]struct{ secret, migration, check string }{
-		"invoices": {"MAIL_URL", "invoices migrate", "invoices replay gate"},
-		"shop":     {"PARTNER_URL", "shop adopt --application shop --yes", "shop"},
+		"invoices": {"MAIL_URL", "invoices migrate " + logins, "invoices replay gate"},
+		"shop":     {"PARTNER_URL", "shop adopt --application shop --yes --create-database", "shop"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -76,7 +76,7 @@ func (s selection) has(t *testing.T, file, test string) bool {
 func selectionsOfTarget(t *testing.T, files map[string]string, target string) (all []selection) {
 	t.Helper()
 	for stage := range strings.FieldsSeq(run(t, "bash", "test/check.sh", "--list", target)) {
-		assert.True(t, strings.Contains(files["Makefile"], "\n"+stage+":"), "the stage %s is no target of the Makefile", stage)
+		assert.Contains(t, files["Makefile"], "\n"+stage+":", "the stage %s is no target of the Makefile", stage)
 		if strings.Contains(files["Makefile"], "$(STAGE) "+stage+"\n") {
 			all = append(all, selectionsOf(t, stage)...)
 		}
@@ -125,7 +125,7 @@ func TestStages_RunEveryTestInTheTargetOfItsTag(t *testing.T) {
 
 func TestGoTest_NeedsNoBrowserPoolerOrContainerEngine(t *testing.T) {
 	t.Parallel()
-	tool, count := regexp.MustCompile(`"`+module+`test/(harness/(browser|pooler|engine)|deployment/kubernetes/(cluster|tools))"`), 0
+	tool, count := regexp.MustCompile(`"`+regexp.QuoteMeta(module)+`test/(harness/(browser|pooler|engine)|deployment/kubernetes/(cluster|tools))"`), 0
 	for file, text := range repository(t) {
 		if isTestFile(file) && tool.MatchString(text) {
 			count++
