@@ -24,7 +24,8 @@ func TestKubernetes_TheFoundationsExamplePlansFromNothingAndSavesNoSecret(t *tes
 	plan := b.plan(t, "root", releaseOf("orders"), `-var=secrets={ administrator = "`+secret+`", "orders/PAYMENT_KEY" = "`+secret+`" }`)
 
 	assert.Equal(t, map[string]string{
-		"shop-orders": "orders", "shop-orders-migration": "orders adopt --application orders --yes", "shop-console": "orders console --address :8080",
+		"shop-orders": "orders", "shop-orders-migration": "orders adopt --application orders --yes --create-database",
+		"shop-console": "orders console --address :8080",
 	}, podCommands(t, plan))
 	assert.Contains(t, plan.text, `"name":"ADMIN_DATABASE_PASSWORD"`)
 	assert.NotContains(t, plan.text, "ORDERS_WORKER_PASSWORD", "an adopted application has one login")
