@@ -21,9 +21,9 @@ type Source struct {
 }
 
 // ReadSource asks git for the version and the revision that are not given. The revision is the last commit that changed
-// more than the files that a release and terraform init write,
-// so that a commit of digests alone makes no other images; the version is what git describe
-// says of it. Changes that are not committed add -dirty to both. A tree without git is (devel), of an unknown revision.
+// more than the files that a release and terraform init write, so that a commit of digests alone makes no other images; the
+// version is what git describe says of it. Other changes that are not committed add -dirty to both. A tree without git is
+// (devel), of an unknown revision.
 func ReadSource(ctx context.Context, folder, version, revision string) (Source, error) {
 	git := func(args ...string) (string, error) {
 		command := exec.CommandContext(ctx, "git", args...)

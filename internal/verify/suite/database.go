@@ -46,10 +46,15 @@ func unfinished(ctx context.Context, database *pgxpool.Pool, ids []string) (left
 // RequireSuccess waits for workflows to end, and requires that all have succeeded.
 func RequireSuccess(t *testing.T, database *pgxpool.Pool, ids []string) {
 	Await(t, "the workflows have ended", func() bool {
-		var err error
-		ids, err = unfinished(t.Context(), database, ids)
-		require.NoError(t, err)
-		return len(ids) == 0
+		// Each poll stops at the first that has not ended, because there may be hundreds.
+		for ; len(ids) > 0; ids = ids[1:] {
+			left, err := unfinished(t.Context(), database, ids[:1])
+			require.NoError(t, err)
+			if len(left) > 0 {
+				return false
+			}
+		}
+		return true
 	})
 }
 
