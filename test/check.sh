@@ -60,7 +60,12 @@ infrastructure() {
 	install
 	stages providers terraform
 	together staging containers
-	stages kubernetes guide pipeline deployments
+	stages kubernetes pipeline deployments
+	if [ -z "${CHECK_KUBECONFIG:-}" ]; then
+		stages guide
+	else
+		echo 'make guide was left out: it cannot use the cluster of CHECK_KUBECONFIG.'
+	fi
 }
 
 nightly() {

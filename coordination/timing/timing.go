@@ -1,4 +1,4 @@
-// Package timing defines every duration that Kesita uses, and applications do not need it except for the [Timing] that worker/app
+// Package timing defines the durations that Kesita's parts share, and applications do not need it except for the [Timing] that worker/app
 // gives them or coordination.Config takes.
 //
 // The durations in a [Timing] form a profile, and scale together. [Timing.Validate] refuses a

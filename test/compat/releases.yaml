@@ -7,10 +7,16 @@
 # accepted: by check, differences that break no user, each with the reason. The key is the line that the check reports.
 
 - commit: 56eface97c5873ee90aa786ed8aee8ecc073a798
+  accepted:
+    terraform: &exampleRoots
+      "examples/invoices/kubernetes: the module is gone": &copied
+        It was a root with a backend, to be copied. Copies keep working; the Kubernetes suite applies one from its testdata.
+      "examples/shop/kubernetes: the module is gone": *copied
 
 - commit: ba3f66a3c5c4c6dab4c45397e526c1b11f78cb1b
   nightly: [output, rolling]
   accepted:
+    terraform: *exampleRoots
     output: &noGuards
       "no longer true: kesita adopt: .guarded[] is a string": &empty The list is still there. It is empty, because an adopted database's tables need no guard.
       "no longer true: kesita adopt: .left_out[] is a string": *empty
@@ -23,6 +29,8 @@
 - commit: 1121f21bc244b2a63618e4848c4239099ccdc2ed
   nightly: [output, rolling]
   accepted:
+    terraform:
+      "examples/invoices/kubernetes: the module is gone": *copied
     output: *noGuards
 
 - commit: 3d84e3aa7dd10edeec3e6d07bbf6feb216996c62

@@ -31,7 +31,7 @@ func TestKesitaIsNoWorseThanPlainDBOS(t *testing.T) {
 			p := program.Generate(seed)
 			defer func() {
 				if t.Failed() {
-					t.Logf("the program of seed %d:\n%s\nrepeat it with: SEEDS=%[1]d go test -count=1 -run NoWorse ./test/failure/differential", seed, p)
+					t.Logf("the program of seed %d:\n%s\nrepeat it with: SEEDS=%[1]d go test -tags=integration -count=1 -run NoWorse ./test/failure/differential", seed, p)
 				}
 			}()
 			var plain, kesita *history

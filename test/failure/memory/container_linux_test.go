@@ -18,7 +18,7 @@ import (
 )
 
 // The kernel holds the worker and its child to 1 GiB without swap, and must kill neither. Each peak is the highest so far.
-// With `go test -run '^$' -bench . -benchtime 1x ./test/failure/memory` it was 531 MiB for four texts of 64 MiB at once, and 623 MiB
+// With `go test -tags=nightly -run '^$' -bench . -benchtime 1x ./test/failure/memory` it was 531 MiB for four texts of 64 MiB at once, and 623 MiB
 // for four hostile documents after them.
 func BenchmarkFourOfTheLargestDocumentsInAContainerOfOneGiB(b *testing.B) {
 	s, dir := corpustest.Deploy(b), b.TempDir()

@@ -44,6 +44,6 @@ module "workers" {
   })
 
   release          = var.release
-  start_seconds    = 120 # the apply fails if a new pod is not ready by then
+  start_seconds    = 100 # the apply fails if a new pod is not ready by then
   runbook_base_url = "https://github.com/kesita/platform/blob/main/docs/runbooks"
 }
