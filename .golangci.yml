@@ -321,6 +321,9 @@ linters:
       - path: _test\.go
         linters: [forbidigo]
         text: (fmt\.Print|http\.|log\.|os\.Exit|calls to a bucket|starts workflows|error that ended the rows)
+      # The pipeline of Azure's SDK reads and closes each body before it returns the response.
+      - path: ^internal/verify/subscription/
+        linters: [bodyclose]
       - path: ^test/
         linters: [bodyclose, gosec, noctx]
       - path: ^test/
