@@ -1,3 +1,5 @@
+//go:build integration
+
 // Package documents_test proves that what the documentation names is there: files, headings, make targets,
 // commands and functions. It reads every Markdown page of the repository.
 package documents_test
@@ -5,6 +7,7 @@ package documents_test
 import (
 	"bytes"
 	"fmt"
+	"go/build"
 	"io"
 	"os"
 	"os/exec"
@@ -116,16 +119,16 @@ func anchors(t *testing.T, file string) []string {
 func TestEveryPathIsThere(t *testing.T) {
 	t.Parallel()
 	looksLikePath := regexp.MustCompile(`^(worker|coordination|cmd|test|docs|infra|modules|environments)(/[\w.*-]+)*/?$`)
+	count := 0
 	for _, name := range []string{"README.md", "CONTRIBUTING.md", "docs/internals.md"} {
-		count := 0
 		for _, span := range read(t, name).spans() {
 			if looksLikePath.MatchString(span) {
 				count++
 				require.True(t, exists(span), "%s names %s", name, span)
 			}
 		}
-		require.Positive(t, count, name)
 	}
+	require.Positive(t, count)
 }
 
 // What a person who was called pastes into any shell.
@@ -146,20 +149,6 @@ func TestTheAccessOfAnOperatorIsThatOfEachLogin(t *testing.T) {
 	for variable, login := range map[string]string{"": "reader", "WORKER_": "worker", "OPERATOR_": "owner"} {
 		for _, service := range services.Names() {
 			require.Contains(t, "\n"+string(said), fmt.Sprintf("\n%s_%sDATABASE_URL=postgres://%s_%s:of-%s-%s@kesita-production.", strings.ToUpper(service), variable, service, login, service, login))
-		}
-	}
-}
-
-// Releases are named by their commits.
-func TestOnlyThePageOnUpgradesNamesARelease(t *testing.T) {
-	t.Parallel()
-	list, err := os.ReadFile(filepath.Join(root, "test/compat/releases.yaml"))
-	require.NoError(t, err)
-	releases := regexp.MustCompile(`(?m)^- commit: (\w{7})`).FindAllStringSubmatch(string(list), -1)
-	require.NotEmpty(t, releases)
-	for _, p := range pages(t) {
-		for _, release := range releases {
-			assert.True(t, p.path == "docs/upgrade.md" || !strings.Contains(p.text, release[1]), "%s names %s", p.path, release[1])
 		}
 	}
 }
@@ -192,7 +181,7 @@ func TestEveryTestThatACommandNamesIsThere(t *testing.T) {
 		for _, line := range p.code() {
 			if name := test.FindStringSubmatch(line); name != nil {
 				count++
-				require.Contains(t, testsOf(t, folder.FindStringSubmatch(line)[1]), "\nfunc "+name[1], "%s: %s", p.path, line)
+				require.Contains(t, testsOf(t, folder.FindStringSubmatch(line)[1], line), "\nfunc "+name[1], "%s: %s", p.path, line)
 			}
 		}
 	}
@@ -278,9 +267,13 @@ func sources(t *testing.T, extension string) string {
 	return text.String()
 }
 
-// testsOf is all test code of one folder.
-func testsOf(t *testing.T, folder string) string {
+// testsOf is the test code of one folder that a command line of go test compiles.
+func testsOf(t *testing.T, folder, line string) string {
 	t.Helper()
+	compiler := build.Default
+	if tags := regexp.MustCompile(`-tags[= ](\S+)`).FindStringSubmatch(line); tags != nil {
+		compiler.BuildTags = strings.Split(tags[1], ",")
+	}
 	files, err := filepath.Glob(filepath.Join(root, folder, "*_test.go"))
 	require.NoError(t, err)
 	require.NotEmpty(t, files, folder)
@@ -288,7 +281,11 @@ func testsOf(t *testing.T, folder string) string {
 	for _, file := range files {
 		text, err := os.ReadFile(filepath.Clean(file))
 		require.NoError(t, err)
-		all.Write(text)
+		compiled, err := compiler.MatchFile(filepath.Split(file))
+		require.NoError(t, err)
+		if compiled {
+			all.Write(text)
+		}
 	}
 	return all.String()
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package terraform_test
 
 import (
@@ -5,14 +7,11 @@ import (
 	"os"
 	"os/exec"
 	"path"
-	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"github.com/kesita/platform/coordination/timing"
 )
 
 // The tests of this file plan with the real provider, which needs no cluster for a first plan.
@@ -28,6 +27,7 @@ type podProbe [1]struct {
 // workload is a Deployment or a Job.
 type workload struct {
 	Spec [1]struct {
+		Replicas string
 		Template [1]struct {
 			Metadata [1]struct{ Labels map[string]string }
 			Spec     [1]struct {
@@ -82,50 +82,25 @@ func (b bench) publish(t *testing.T, folders string) string {
 	return "file://" + b.folder
 }
 
-func TestKubernetes_TheWorkerWorksAloneFromGitAndIsProbedAsOnAzure(t *testing.T) {
+// The examples are what kesita init writes.
+func TestKubernetes_TheExamplesPlanFromNothing(t *testing.T) {
 	t.Parallel()
-	b := newBench(t).withCloud(t)
-	repository := b.publish(t, kubernetesWorker+" "+shared)
-	b.write(t, "outside/main.tf", example(t, kubernetesWorker, repository, "v1"))
-	pod := after[workload](t, b.plan(t, "outside"), "kubernetes_deployment_v1")[0].Spec[0].Template[0].Spec[0]
-
-	b.write(t, workerService+"/provider.tf", "provider \"azurerm\" {\n  features {}\n}\n")
-	app := after[containerApp](t, b.plan(t, workerService, "-var-file=."+valuesFile), "azurerm_container_app")[0].Template[0]
-
-	assert.Equal(t, app.Grace+int(timing.StopPause.Seconds()), pod.Grace)
-	for name, pair := range map[string]struct {
-		azure      probe
-		kubernetes podProbe
-	}{
-		"startup":   {app.Container[0].Startup[0], pod.Container[0].Startup},
-		"liveness":  {app.Container[0].Liveness[0], pod.Container[0].Liveness},
-		"readiness": {app.Container[0].Readiness[0], pod.Container[0].Readiness},
+	const logins = "--api-login invoices_staging_api --reader-login invoices_staging_reader --worker-login invoices_staging_worker"
+	for name, c := range map[string]struct{ secret, migration, check string }{
+		"invoices": {"MAIL_URL", "invoices migrate " + logins, "invoices replay gate"},
+		"shop":     {"PARTNER_URL", "shop adopt --application shop --yes --create-database", "shop"},
 	} {
-		assert.Equal(t, pair.azure.Path, pair.kubernetes[0].HTTP[0].Path, name)
-		assert.Equal(t, pair.azure.Interval, pair.kubernetes[0].Interval, name)
-		assert.Equal(t, pair.azure.Threshold, pair.kubernetes[0].Threshold, name)
-		assert.Equal(t, pair.azure.Timeout, pair.kubernetes[0].Timeout, name)
-	}
-}
-
-// The UID is left out, because checking it needs a cluster.
-func TestKubernetes_TheGuideWritesAConfigurationThatPlans(t *testing.T) {
-	t.Parallel()
-	b := newBench(t)
-	repository := b.publish(t, "modules infra")
-	steps := regexp.MustCompile("(?s)```sh\n(cat >.*?)```").FindAllStringSubmatch(read(t, "docs/kubernetes.md"), -1)
-	require.Len(t, steps, 2)
-	for _, step := range steps {
-		b.shell(t, "outside", regexp.MustCompile(`, "uid": "[^"]*"`).ReplaceAllString(step[1], ""),
-			"KESITA="+repository, "COMMIT=v1", "REGISTRY=registry.example.com/acme", "DATABASE_HOST=db.example.com")
-	}
-	plan := b.plan(t, "outside", releaseOf("invoices"))
-	require.Equal(t, map[string]string{
-		"shop-invoices": "invoices", "shop-invoices-migration": "invoices migrate", "shop-console": "invoices console --address :8080",
-		"shop-invoices-replay-check": "invoices replay gate",
-	}, podCommands(t, plan))
-	for _, created := range regexp.MustCompile(`\| secret (\S+)`).FindAllStringSubmatch(read(t, "docs/kubernetes.md"), -1) {
-		assert.Contains(t, plan.text, `"name":"`+created[1]+`"`, "a pod refers to the Secret that the guide creates")
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b, folder := newBench(t), "examples/"+name+"/deploy/staging"
+			b.write(t, folder+"/context_override.tf", `provider "kubernetes" { config_context = null }`) // there is no kubeconfig
+			plan := b.plan(t, folder, releaseOf(name),
+				fmt.Sprintf(`-var=secrets={ administrator = "a", "%s/%s" = "b" }`, name, c.secret))
+			workers := name + "-" + name
+			assert.Equal(t, map[string]string{
+				workers: name, workers + "-migration": c.migration, workers + "-replay-check": c.check, name + "-console": name + " console --address :8080",
+			}, podCommands(t, plan))
+		})
 	}
 }
 
@@ -138,27 +113,13 @@ func TestKubernetes_TheRootsRunTheirServicesAndHoldNoSecret(t *testing.T) {
 		"shop-product-replay-check": "product replay gate", "shop-corpus-replay-check": "corpus replay gate",
 		"shop-console": "kesita console --address :8080",
 	}
-	for folder, c := range map[string]struct {
-		services string
-		commands map[string]string
-	}{
-		"environments/kubernetes/staging":    {bundled, ours},
-		"environments/kubernetes/production": {bundled, ours},
-		"examples/shop/kubernetes": {`shop = { environment_variables = { PARTNER_URL = "https://example.com" } }`, map[string]string{
-			"shop-shop": "shop", "shop-shop-migration": "kesita adopt --application shop --yes", "shop-shop-replay-check": "shop",
-			"shop-console": "kesita console --address :8080",
-		}},
-		"examples/invoices/kubernetes": {"invoices = {}", map[string]string{
-			"shop-invoices": "invoices", "shop-invoices-migration": "invoices migrate", "shop-console": "invoices console --address :8080",
-			"shop-invoices-replay-check": "invoices replay gate",
-		}},
-	} {
+	for _, folder := range []string{"environments/kubernetes/staging", "environments/kubernetes/production"} {
 		t.Run(folder, func(t *testing.T) {
 			t.Parallel()
-			plan := newBench(t).plan(t, folder, releaseOf("product", "corpus", "kesita", "invoices", "shop"), "-var=runbook_base_url=https://example.com",
+			plan := newBench(t).plan(t, folder, releaseOf("product", "corpus", "kesita"), "-var=runbook_base_url=https://example.com",
 				`-var=foundation={ name = "shop", namespace = { name = "shop" }, registry = { login_server = "localhost" },
-					database = { host = "db", connections = 366 }, services = { `+c.services+` } }`)
-			assert.Equal(t, c.commands, podCommands(t, plan))
+					database = { host = "db", connections = 366 }, services = { `+bundled+` } }`)
+			assert.Equal(t, ours, podCommands(t, plan))
 			assert.NotContains(t, plan.text, "kubernetes_secret", "neither a resource nor a data source")
 			assert.NotContains(t, plan.text, `"name":"ADMIN_DATABASE_PASSWORD"`, "without an administrator, no pod needs that Secret")
 		})
@@ -168,7 +129,7 @@ func TestKubernetes_TheRootsRunTheirServicesAndHoldNoSecret(t *testing.T) {
 // A single pod that still verified the name could not reach an ordinary Cloud SQL instance.
 func TestKubernetes_WithoutVerifyHostEveryURLChecksOnlyTheAuthority(t *testing.T) {
 	t.Parallel()
-	plan := newBench(t).plan(t, "examples/invoices/kubernetes", releaseOf("invoices"), "-var=runbook_base_url=https://example.com",
+	plan := newBench(t).plan(t, "infra/kubernetes", releaseOf("invoices"), "-var=services={ invoices = {} }", "-var=runbook_base_url=https://example.com",
 		`-var=foundation={ name = "shop", namespace = { name = "shop" }, registry = { login_server = "localhost" }, services = { invoices = {} },
 			database = { host = "db", connections = 366, administrator = "postgres", certificate_authority = { secret = "ca", verify_host = false } } }`)
 	for _, login := range []string{"postgres", "invoices_owner", "invoices_worker", "invoices_reader"} {

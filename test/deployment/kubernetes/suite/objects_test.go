@@ -1,3 +1,5 @@
+//go:build infrastructure
+
 package suite_test
 
 import (
@@ -81,12 +83,6 @@ func (p pod) restarts() (count int) {
 func (p pod) containerID() string {
 	_, id, _ := strings.Cut(p.Status.ContainerStatuses[0].ContainerID, "://")
 	return id
-}
-
-type job struct {
-	Metadata metadata
-	Spec     struct{ Template struct{ Spec podSpec } }
-	Status   struct{ Succeeded int }
 }
 
 type event struct {
