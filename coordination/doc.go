@@ -7,9 +7,9 @@
 // for it.
 //
 // A [Runtime] is one worker. It holds a lease in the service's database, and can write only while
-// that lease is valid. The triggers that enforce this are called the fence. A Runtime also takes
-// over the workflows of workers that were lost, and has a watchdog that ends its own process when
-// it stalls.
+// it has that lease. The database enforces this with the fence: a trigger on each table or, in an
+// adopted database, a takeover that ends the worker's sessions. A Runtime also takes over the
+// workflows of workers that were lost, and has a watchdog that ends its own process when it stalls.
 //
 // # Where to start
 //
@@ -20,7 +20,8 @@
 //   - To submit a workflow, use [workflow.Client.Submit].
 //   - To write to the database outside [workflow.RunTransaction], use [Runtime.OpenPool], or
 //     [Runtime.ConfigurePool] for a pool of your own.
-//   - To call another system, send the request through [Runtime.HTTPClient].
+//   - To call another system, send the request through [Runtime.HTTPClient]. With any other
+//     client, call [Runtime.ConfirmLease] first.
 //   - To answer health checks, use [Runtime.Health] or [Runtime.Readiness].
 //
 // # Risks

@@ -59,8 +59,7 @@ func TestAHeldWorkflowWhoseOwnerIsNoExecutorReturns(t *testing.T) {
 	o.AwaitStatus(t, "SUCCESS", "a")
 }
 
-// More workflows are held than the queue has slots.
-func TestHeldWorkTakesNoPlaceOfItsQueue(t *testing.T) {
+func TestHeldWorkFinishesAlthoughItExceedsItsQueuesSlots(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	d.Expire(t, owner(t, d, 2, numbered("held", 7)...))

@@ -405,8 +405,14 @@ func TestDiscard_NoRunGoesOnPollingForItsWorkflow(t *testing.T) {
 	_, err = holder.Exec(t.Context(), `begin; lock table dbos.workflow_output`)
 	require.NoError(t, err)
 	o.Exec(t, `select pg_sleep(1.5)`)
-	require.Equal(t, "0", o.Text(t, `select count(*) from pg_stat_activity
-		where datname = current_database() and wait_event_type = 'Lock' and query like 'SELECT status,%'`))
+	const polls = `select count(*) from pg_stat_activity
+		where datname = current_database() and wait_event_type = 'Lock' and query like 'SELECT status,%'`
+	require.Equal(t, "0", o.Text(t, polls))
+	// The query does find the poll of a handle.
+	retrieved, err := dbos.RetrieveWorkflow[string](a.sdk, numbered("direct", 1)[0])
+	require.NoError(t, err)
+	go func() { _, _ = retrieved.GetResult() }()
+	o.Await(t, "1", polls)
 	require.NoError(t, holder.Close(t.Context()))
 
 	for id, handle := range handles {

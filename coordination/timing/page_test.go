@@ -15,7 +15,8 @@ import (
 
 const page = "../../docs/internals.md"
 
-// Only the tables of limits and sums are generated. When they change, correct the times in the rest of the page and in failure-modes.md too.
+// Only the tables of limits and sums are generated. When they change, correct the times in the rest of the page, in architecture.md
+// and in failure-modes.md too.
 //
 //go:generate env UPDATE_PAGES=1 go test -run TestInternals_ListTheLimitsOfTheCode .
 func TestInternals_ListTheLimitsOfTheCode(t *testing.T) {
@@ -98,9 +99,6 @@ func sumsTable(t *testing.T) string {
 	var table strings.Builder
 	table.WriteString("| case | time | sum of limits |\n| --- | --- | --- |\n")
 	for _, row := range []struct{ what, terms string }{
-		{"a takeover of a silent worker", "silence + look + queue poll"},
-		{"a takeover after the lease has expired", "lease + scan + queue poll"},
-		{"the same, behind a frozen transaction", "lease + scan + queue poll + transaction"},
 		{"a background task that keeps failing", "watchdog + forced exit"},
 		{"a claimed workflow that does not run", "unrun claim + claim check"},
 		{"a workflow that hangs between steps", "hung workflow + summary"},

@@ -19,7 +19,7 @@ import (
 func kesita(t testing.TB) arm { return arm{name: "Kesita", kind: "steps", program: build(t, "arms")} }
 
 func bare(program string) arm {
-	return arm{name: "bare DBOS " + journal.SDKVersion(), kind: "bare", program: program}
+	return arm{name: "plain DBOS " + journal.SDKVersion(), kind: "bare", program: program}
 }
 
 // rivers returns River with its defaults, and tuned.
@@ -193,8 +193,8 @@ func BenchmarkPlain(b *testing.B) {
 			rates[0].median(), rates[1].median(), rates[1].over(rates[0]).median(), inServer[1].over(inServer[0]).median(),
 			inWorker[1].over(inWorker[0]).median(), connections[1].median()-connections[0].median()))
 	}
-	publish(b, "plain", "workflows come from | rounds | a second on bare DBOS | with `NewContext` | ratio | "+
-		"the server's time for each, times bare DBOS | the worker's | further connections of a worker", rows...)
+	publish(b, "plain", "workflows come from | rounds | a second on plain DBOS | with `NewContext` | ratio | "+
+		"the server's time for each, times plain DBOS | the worker's | further connections of a worker", rows...)
 }
 
 func BenchmarkWorkers(b *testing.B) {
