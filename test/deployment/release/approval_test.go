@@ -12,13 +12,15 @@ import (
 	"github.com/kesita/platform/cmd/kesita/release"
 )
 
-// notingTerraform saves the run's ID as its plan, and notes which plan it is asked to apply in which commit.
+// notingTerraform notes which plan it is asked to apply in which commit.
 const notingTerraform = `#!/bin/sh
 cd "${1#-chdir=}"
-case $2 in
-  plan) echo "$GITHUB_RUN_ID" >plan ;;
-  apply) echo "$(cat plan) $(git log -1 --format=%s)" >"$KEPT/applied" ;;
-esac
+[ "$2" != apply ] || echo "$(cat plan) $(git log -1 --format=%s)" >"$KEPT/applied"
+`
+
+// planningKesita saves the run's ID as the plan of a promotion.
+const planningKesita = `#!/bin/sh
+[ "$2" != promote ] || echo "$GITHUB_RUN_ID" >"$WORKERS/plan"
 `
 
 // This is about which plan reaches Terraform. The rehearsals on both platforms apply real ones.
@@ -27,8 +29,8 @@ func TestApproval_AppliesOnlyAPlanThatProductionsWorkflowSavedOnMain(t *testing.
 	p := newPipeline(t, release.PlatformKubernetes, "kubernetes")
 	write(t, notingTerraform, p.Kept, "bin/terraform")
 	write(t, "", p.Root, kubernetesProduction, "main.tf")
-	const check = `kesita release check --plan plan.json --registry "$REGISTRY"`
-	p.Instead[check] = "true"
+	require.NoError(t, os.Remove(filepath.Join(p.Kept, "bin/kesita")))
+	write(t, planningKesita, p.Kept, "bin/kesita")
 	p.Begin(t)
 	applied := filepath.Join(p.Kept, "applied")
 	refused := func(id, reason string) {
@@ -68,7 +70,7 @@ func TestApproval_AppliesOnlyAPlanThatProductionsWorkflowSavedOnMain(t *testing.
 	p.Do(t, "git tag origin/main ORIG_HEAD")
 	refused(dropped, foreign)
 
-	p.Instead[check] = "false"
+	write(t, planningKesita+"exit 1\n", p.Kept, "bin/kesita")
 	_, _, err = p.Try(t, "production/plan", "main")
 	require.Error(t, err)
 	refused(p.LastRun(), foreign)

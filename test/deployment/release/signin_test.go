@@ -89,7 +89,7 @@ func TestKubernetesAction_SignsInToAWSAndECRWithTheJobsToken(t *testing.T) {
 	p.Instead["kesita release build --out release"] = "mkdir release; touch release/" + release.File
 	p.Begin(t)
 	const ecr = "123456789012.dkr.ecr.eu-north-1.amazonaws.com"
-	p.Values["vars.STAGING_REGISTRY"], p.Values["vars.PRODUCTION_REGISTRY"] = "ghcr.io/acme", ecr+"/acme"
+	p.Values["vars.STAGING_REGISTRY"], p.Values["vars.PRODUCTION_REGISTRY"] = ecr+"/acme", "ghcr.io/acme"
 	p.Secrets["signing"]["DOCKER_CONFIG_FILE"] = `{"auths": {"ghcr.io": {"auth": "stored"}}}`
 	p.Values["vars.AWS_ROLE_ARN"] = "arn:role"
 
