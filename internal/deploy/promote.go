@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"bytes"
 	"context"
 	"crypto/ed25519"
 	"encoding/json"
@@ -9,8 +10,11 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"strings"
+	"syscall"
+	"time"
 
 	"github.com/kesita/platform/cmd/kesita/release"
 	"github.com/kesita/platform/cmd/kesita/signature"
@@ -41,6 +45,9 @@ func (releasePromoteCommand) Help() string {
 
 // Run implements kong's command.
 func (c releasePromoteCommand) Run(ctx context.Context, s *operator.Session) error {
+	// A closed terminal must also let Terraform release its lock, and the root be restored.
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGHUP)
+	defer stop()
 	if err := requireRoot("--production", c.Production); err != nil {
 		return err
 	}
@@ -123,6 +130,10 @@ func (c releasePromoteCommand) sign(ctx context.Context, s *operator.Session, ke
 	if err != nil || len(verdict.Refusals) > 0 {
 		return verdict, err
 	}
+	if verdict.Evidence.Finished.Before(testedAt(c.Production)) {
+		return verdict, fmt.Errorf("%s is older than the evidence in %s, so production would return to an earlier build. "+
+			"To plan the release that it names now, add --only plan", c.Report, c.Production)
+	}
 	tested := verdict.Evidence.Digests
 	for name := range built.Images {
 		if tested[name] == "" {
@@ -137,6 +148,20 @@ func (c releasePromoteCommand) sign(ctx context.Context, s *operator.Session, ke
 		return verdict, err
 	}
 	return verdict, errors.Join(tested.Write(c.Production), os.WriteFile(filepath.Join(c.Production, release.EvidenceFile), evidence, 0o644))
+}
+
+// testedAt returns when the tests of a root's release finished, or zero if it has no evidence that says so. It checks no
+// signature, because the time can only cause a refusal.
+func testedAt(root string) time.Time {
+	var envelope struct {
+		Payload []byte `json:"payload"`
+	}
+	var evidence release.Evidence
+	sealed, err := os.ReadFile(filepath.Join(root, release.EvidenceFile))
+	if err != nil || json.Unmarshal(sealed, &envelope) != nil || json.Unmarshal(envelope.Payload, &evidence) != nil {
+		return time.Time{}
+	}
+	return evidence.Finished
 }
 
 // plan plans production and checks the rules. The plan appears in production's root only once it has passed.
@@ -166,6 +191,11 @@ func (c releasePromoteCommand) plan(ctx context.Context, s *operator.Session, tr
 	tree := release.Tree{Root: ".", Staging: c.Staging, Production: c.Production}.WithEarlierEvidence(c.EarlierEvidence...)
 	if done.Verdict, err = tree.Check(ctx, c.Registry, []string{asJSON}, trusted); err != nil || len(done.Refusals) > 0 {
 		return done, err
+	}
+	for name, digest := range done.Evidence.Digests {
+		if image := strings.TrimSuffix(c.Registry, "/") + "/" + name + "@" + digest; !bytes.Contains(document, []byte(image)) {
+			step(s, "warning: the plan does not pull %s from %s; unless its registry mirrors that one, the apply will fail", name, c.Registry)
+		}
 	}
 	saved, err := os.ReadFile(unchecked)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -21,7 +22,7 @@ func TestPromote_SavesOnlyACheckedPlanAndOtherwiseRestoresTheRoot(t *testing.T) 
 	require.NoError(t, err)
 	report, err := json.Marshal(release.Evidence{
 		Platform: release.PlatformKubernetes, Namespace: release.Namespace{Name: "kesita", UID: "of-staging"},
-		Digests: built, Passed: map[string]bool{"TheFenceHolds": true}, Revision: "0123456789abcdef-dirty",
+		Digests: built, Passed: map[string]bool{"TheFenceHolds": true}, Revision: "0123456789abcdef-dirty", Finished: time.Now(),
 	})
 	require.NoError(t, err)
 	plan := filepath.Join(p.Root, kubernetesProduction, "plan")
@@ -59,4 +60,13 @@ func TestPromote_SavesOnlyACheckedPlanAndOtherwiseRestoresTheRoot(t *testing.T) 
 	require.NoError(t, err, said)
 	require.Empty(t, p.Do(t, changed), "a repeated promotion")
 	require.Contains(t, p.Do(t, "terraform -chdir="+kubernetesProduction+" show plan"), built["product"])
+
+	said, err = promote(`edit .release/report.json '.finished = "2020-01-01T00:00:00Z"'`)
+	require.Error(t, err, "a report that was left over from an earlier release")
+	require.Contains(t, said, "--only plan")
+	require.Empty(t, p.Do(t, changed))
+
+	said, err = promote(`REGISTRY=$REGISTRY/other`)
+	require.NoError(t, err, said)
+	require.Contains(t, said, "the plan does not pull product from")
 }
