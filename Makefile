@@ -105,7 +105,7 @@ kubernetes: ## start a Kubernetes cluster, apply and test staging, and destroy i
 	@$(KUBERNETES) $(named) $(if $(call given,DEPLOYED),--deployed) $(if $(call given,ONLY),--only "$$ONLY") $(own)
 
 .PHONY: guide
-guide:
+guide: ## follow docs/kubernetes.md from a team's repository to production, in a local cluster; needs root
 	@$(KUBERNETES) --serve --guide $(if $(call given,ONLY),--only "$$ONLY")
 
 .PHONY: cluster

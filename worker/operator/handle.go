@@ -23,6 +23,8 @@ import (
 // schema up to date, which the Terraform modules do before each deploy, while the old workers still run. It must be safe to repeat.
 // In a deployment the URL has no password, and the driver finds it in PGPASSWORD.
 //
+// This package links Mozilla's root certificates as fallback roots, so the application must not call x509.SetFallbackRoots.
+//
 // A service that uses app.Main takes [Commands] instead.
 func HandleCommands(migrate func(ctx context.Context, databaseURL string) error) {
 	args := os.Args[1:]

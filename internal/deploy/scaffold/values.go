@@ -80,6 +80,7 @@ func (v Values) check(programs []string) error {
 	}{
 		{(v.Adopted == "") != (v.Schema == ""), "either --adopted, with the AppName of your dbos.Config, or --schema, with the Schema of your app.Service"},
 		{matches(`|[a-z]([a-z0-9_]{0,38}[a-z0-9])?`, v.Schema), "--schema: at most 40 lower-case letters, digits and underscores"},
+		{v.service() != "console", "another name than console, which is that of Kesita's console"},
 		{len(programs) > 0, "a main package in the root of the module, or in a folder of its cmd"},
 		{len(programs) == 0 || v.program(programs) != "", "--program: one of " + strings.Join(programs, ", ")},
 		{!slices.ContainsFunc(v.Secret, func(s string) bool { return !matches(variable, s) }), "--secret: the name of a variable, without its value"},

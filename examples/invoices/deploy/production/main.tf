@@ -7,6 +7,7 @@ module "foundation" {
   administrator = "postgres"
   services      = { invoices = { secrets = ["MAIL_URL"] } }
   secret_values = var.secrets
+  revisions     = {} # a changed value counts only with a new revision, as in { "invoices/NAME" = 2 }
 }
 
 # The migration, the workers, the console and the alerts. Terraform silently drops a misspelt member, so compare new ones with
@@ -21,6 +22,7 @@ module "workers" {
       replay_check          = true
       expose                = {} # a Service for your own routes
       environment_variables = {}
+      migration             = { image = "invoices", timeout_seconds = 300 } # the replay check has the same time
     }
   }
 

@@ -7,6 +7,7 @@ module "foundation" {
   administrator = "postgres"
   services      = { shop = { secrets = ["PARTNER_URL"] } }
   secret_values = var.secrets
+  revisions     = {} # a changed value counts only with a new revision, as in { "shop/NAME" = 2 }
 }
 
 # The migration, the workers, the console and the alerts. Terraform silently drops a misspelt member, so compare new ones with
@@ -21,7 +22,8 @@ module "workers" {
       replay_check          = true
       expose                = {} # a Service for your own routes
       environment_variables = {}
-      extra_connections     = 10 # the size of your own pools
+      migration             = { image = "shop", timeout_seconds = 300 } # the replay check has the same time
+      extra_connections     = 10                                        # the size of your own pools
 
       adopted = {
         application           = "shop"

@@ -153,14 +153,23 @@ func (s *shop) brokenRelease(t *testing.T) {
 	commands := section(t, "Deploy a new release")
 	build, apply := commands[:1], commands[1]
 	s.follow(t, build)
-	for _, turn := range []string{"first", "second"} {
-		began := time.Now()
-		said, err := s.try(t, apply)
-		require.Error(t, err, "the %s apply of a release that does not run", turn)
-		require.Contains(t, said, "kubernetes_deployment_v1.this", "the %s apply failed, but not at the rollout", turn)
-		t.Logf("the %s apply failed after %.0f s", turn, time.Since(began).Seconds())
-	}
-	said, err := s.try(t, promote)
+	began := time.Now()
+	said, err := s.try(t, apply)
+	require.Error(t, err, "the apply of a release that does not run")
+	require.Contains(t, said, "exceeded its progress deadline")
+	t.Logf("the apply failed after %.0f s", time.Since(began).Seconds())
+
+	// The next apply waits again. It must not take the return of the old image for its own success.
+	said, err = s.try(t, apply+` 2>&1 | while read -r line; do
+		echo "$line"
+		if [[ -z ${undone:-} && $line == *kubernetes_deployment_v1.this*"Still modifying"* ]]; then
+			undone=$(kubectl -n shop-staging rollout undo deployment/shop-shop)
+		fi
+	done`)
+	require.Error(t, err, "the apply whose rollout was undone")
+	require.Contains(t, said, "shop-shop does not run")
+
+	said, err = s.try(t, promote)
 	require.EqualError(t, err, "exit status 1", said)
 	require.Contains(t, said, "evidence-digests")
 	require.NoFileExists(t, filepath.Join(s.folder, "deploy/production/plan"))
