@@ -100,6 +100,9 @@ func TestWrite_NamesEveryValueThatItLacks(t *testing.T) {
 	require.NotContains(t, err.Error(), "made-up")
 	require.NoDirExists(t, root+"/deploy")
 
+	_, err = scaffold.Write(root, scaffold.Values{Adopted: "console"})
+	require.ErrorContains(t, err, "another name than console")
+
 	_, err = scaffold.Write(newModule(t, "shop", ""), shop())
 	require.ErrorContains(t, err, "go.mod does not require Kesita")
 }

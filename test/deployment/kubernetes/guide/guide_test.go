@@ -39,6 +39,7 @@ func TestGuide(t *testing.T) {
 		m.reachProduction(t, "service", p)
 		m.kubectl(t, `exec deployment/invoices-console -- invoices workflows submit --wait remind '"2027-0001"'`)
 		require.Equal(t, 1, partner.count("/reminders/2027-0001"))
+		t.Run("AnApplyFailsIfItsRolloutIsUndone", m.undoRollout)
 	})
 	t.Run("Adopted", func(t *testing.T) {
 		m, p := begin(t, "shop", "PARTNER_URL")
@@ -99,6 +100,35 @@ func (m *team) requireReleaseRuns(t *testing.T) string {
 	return digests[m.name]
 }
 
+// crashingWorker lets the migration and the replay check pass.
+const crashingWorker = `package main
+
+import "os"
+
+func init() {
+	if len(os.Args) == 1 && os.Getenv("KESITA_REPLAY") == "" {
+		os.Exit(1)
+	}
+}
+`
+
+// The provider waits for any rollout, and would take the return of the old image for its own success.
+func (m *team) undoRollout(t *testing.T) {
+	actions.Write(t, crashingWorker, m.folder, "crash.go")
+	m.commit(t)
+	commands := section(t, "Deploy a new release")
+	build, apply := commands[:1], commands[1]
+	m.follow(t, build)
+	said, err := m.try(t, apply+` 2>&1 | while read -r line; do
+		echo "$line"
+		if [[ -z ${undone:-} && $line == *kubernetes_deployment_v1.this*"Still modifying"* ]]; then
+			undone=$(kubectl -n "$PROGRAM-staging" rollout undo "deployment/$PROGRAM-$PROGRAM")
+		fi
+	done`)
+	require.Error(t, err, said)
+	require.Contains(t, said, m.name+" does not run")
+}
+
 // shop is examples/shop in production.
 type shop struct {
 	*team
@@ -153,23 +183,14 @@ func (s *shop) brokenRelease(t *testing.T) {
 	commands := section(t, "Deploy a new release")
 	build, apply := commands[:1], commands[1]
 	s.follow(t, build)
-	began := time.Now()
-	said, err := s.try(t, apply)
-	require.Error(t, err, "the apply of a release that does not run")
-	require.Contains(t, said, "exceeded its progress deadline")
-	t.Logf("the apply failed after %.0f s", time.Since(began).Seconds())
-
-	// The next apply waits again. It must not take the return of the old image for its own success.
-	said, err = s.try(t, apply+` 2>&1 | while read -r line; do
-		echo "$line"
-		if [[ -z ${undone:-} && $line == *kubernetes_deployment_v1.this*"Still modifying"* ]]; then
-			undone=$(kubectl -n shop-staging rollout undo deployment/shop-shop)
-		fi
-	done`)
-	require.Error(t, err, "the apply whose rollout was undone")
-	require.Contains(t, said, "shop-shop does not run")
-
-	said, err = s.try(t, promote)
+	for _, turn := range []string{"first", "second"} {
+		began := time.Now()
+		said, err := s.try(t, apply)
+		require.Error(t, err, "the %s apply of a release that does not run", turn)
+		require.Contains(t, said, "kubernetes_deployment_v1.this", "the %s apply failed, but not at the rollout", turn)
+		t.Logf("the %s apply failed after %.0f s", turn, time.Since(began).Seconds())
+	}
+	said, err := s.try(t, promote)
 	require.EqualError(t, err, "exit status 1", said)
 	require.Contains(t, said, "evidence-digests")
 	require.NoFileExists(t, filepath.Join(s.folder, "deploy/production/plan"))
