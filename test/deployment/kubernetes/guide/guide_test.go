@@ -39,6 +39,7 @@ func TestGuide(t *testing.T) {
 		m.reachProduction(t, "service", p)
 		m.kubectl(t, `exec deployment/invoices-console -- invoices workflows submit --wait remind '"2027-0001"'`)
 		require.Equal(t, 1, partner.count("/reminders/2027-0001"))
+		t.Run("AnApplyFailsIfItsRolloutIsUndone", m.undoRollout)
 	})
 	t.Run("Adopted", func(t *testing.T) {
 		m, p := begin(t, "shop", "PARTNER_URL")
@@ -97,6 +98,35 @@ func (m *team) requireReleaseRuns(t *testing.T) string {
 	running := m.kubectl(t, `get pods -o json | jq -r '[.items[] | select(.metadata.deletionTimestamp | not) | .spec.containers[].image] | unique[]'`)
 	require.Equal(t, os.Getenv("REGISTRY")+"/"+m.name+"@"+digests[m.name], running)
 	return digests[m.name]
+}
+
+// crashingWorker lets the migration and the replay check pass.
+const crashingWorker = `package main
+
+import "os"
+
+func init() {
+	if len(os.Args) == 1 && os.Getenv("KESITA_REPLAY") == "" {
+		os.Exit(1)
+	}
+}
+`
+
+// The provider waits for any rollout, and would take the return of the old image for its own success.
+func (m *team) undoRollout(t *testing.T) {
+	actions.Write(t, crashingWorker, m.folder, "crash.go")
+	m.commit(t)
+	commands := section(t, "Deploy a new release")
+	build, apply := commands[:1], commands[1]
+	m.follow(t, build)
+	said, err := m.try(t, apply+` 2>&1 | while read -r line; do
+		echo "$line"
+		if [[ -z ${undone:-} && $line == *kubernetes_deployment_v1.this*"Still modifying"* ]]; then
+			undone=$(kubectl -n "$PROGRAM-staging" rollout undo "deployment/$PROGRAM-$PROGRAM")
+		fi
+	done`)
+	require.Error(t, err, said)
+	require.Contains(t, said, m.name+" does not run")
 }
 
 // shop is examples/shop in production.
