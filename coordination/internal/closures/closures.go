@@ -34,11 +34,26 @@ func (r Record) has(name string, c code) bool {
 // Inside an anonymous function the number has no prefix, and may follow the names of inlined functions: order.func1.helper.2.
 var anonymous = regexp.MustCompile(`\.func\d+((\..+)?\.\d+)?$`)
 
-// numbered also matches the wrappers that the compiler puts inside an anonymous function, such as order.func1.deferwrap1.
-var numbered = regexp.MustCompile(`\.func\d`)
+// numbered also matches helper.1, and the wrappers that the compiler puts inside an anonymous function, such as order.func1.deferwrap1.
+var numbered = regexp.MustCompile(`\.(func\d|\d[^/]*$)`)
 
 // IsName reports whether the compiler could have given this name to an anonymous function.
-func IsName(name string) bool { return anonymous.MatchString(name) }
+//
+// From Go 1.27 on, helper.func1 is called helper.1 where helper is inlined into an anonymous function. Programs choose such names
+// for their steps too, so the binary must have that function.
+func IsName(name string) bool {
+	return anonymous.MatchString(name) ||
+		numberOf(name) != "" && slices.ContainsFunc(running().closures, func(f function) bool { return f.name == name })
+}
+
+// numberOf returns "1" for both helper.func1 and helper.1. It returns "" for any other name, and for main.init.1.
+func numberOf(name string) string {
+	number := strings.TrimPrefix(name[len(enclosing(name)):], "func")
+	if enclosing(name) == "" || strings.HasSuffix(name, ".init."+number) || strings.Trim(number, "0123456789") != "" {
+		return ""
+	}
+	return number
+}
 
 // enclosing returns the beginning that a function's name shares with those of its siblings.
 func enclosing(name string) string { return name[:strings.LastIndex(name, ".")+1] }
@@ -67,6 +82,10 @@ func OfApplication(functions []string) Record {
 		return !strings.HasPrefix(name, library+".") && !strings.HasPrefix(name, library+"/") &&
 			slices.ContainsFunc(wanted, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 	})
+	return recordOf(codes)
+}
+
+func recordOf(codes map[string]code) Record {
 	record := Record{}
 	for name, c := range codes {
 		record[name], record[digestKey+name] = c.parts, c.digest
@@ -78,7 +97,7 @@ func OfApplication(functions []string) Record {
 func describe(chosen func(name string) bool) map[string]code {
 	codes := map[string]code{}
 	for _, f := range running().closures {
-		if !chosen(f.name) || !IsName(f.name) {
+		if !chosen(f.name) {
 			continue
 		}
 		if own, all := f.code(), codes[f.name]; own.digest != nil {
@@ -125,7 +144,7 @@ func (r Record) Compare(name string) Change {
 		return Edited
 	}
 	for _, other := range slices.AppendSeq(slices.Collect(maps.Keys(r)), maps.Keys(now)) {
-		if other != name && enclosing(other) == enclosing(name) && (r.has(other, now[name]) || r.has(name, now[other])) {
+		if numberOf(other) != numberOf(name) && enclosing(other) == enclosing(name) && (r.has(other, now[name]) || r.has(name, now[other])) {
 			return Ambiguous
 		}
 	}

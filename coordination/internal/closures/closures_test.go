@@ -80,11 +80,14 @@ func TestCompare_KnowsOnlyWhetherTheCodeIsTheSame(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			changes := run[map[string][]closures.Change](t, []closures.Record{then, withoutDigests(then)}, c.pattern, c.replacement, c.flags...)
-			for _, function := range []string{"numbers", "calls", "texts", "arguments", "nested", "generic[...]", "fields"} {
+			for _, function := range []string{"numbers", "calls", "texts", "arguments", "nested", "generic[...]", "fields", "lookalikes"} {
 				assert.Equal(t, []closures.Change{c.want, c.want}, changes["main."+function+".func1"], function)
 			}
-			for _, function := range []string{"order", "fractions", "boxed", "structs", "clients"} { // only a digest tells these apart
+			for _, function := range []string{"order", "fractions", "boxed", "structs", "clients", "values", "variables"} { // only a digest tells these apart
 				assert.Equal(t, c.want, changes["main."+function+".func1"][0], function)
+			}
+			if runtime.GOARCH == "amd64" { // elsewhere the length of such a string is a guess
+				assert.Equal(t, c.want, changes["main.choices.func1"][0], "choices")
 			}
 			assert.NotContains(t, changes["main.twins.func1"], closures.Unchanged)
 		})

@@ -97,7 +97,7 @@ const adjacent = 24
 // reference adds what an instruction refers to. If that is a type or a method table, it returns the type, which the caller
 // passes as boxed for an adjacent reference.
 func (h *hasher) reference(target uintptr, e extent, boxed descriptor) descriptor {
-	if t := h.typeAt(target); t.valid() {
+	if t := h.typeAt(target); t.valid() && h.from(target) != nil { // neighbouring variables can look like a type
 		h.addPart(t[:])
 		return t
 	}
@@ -107,8 +107,7 @@ func (h *hasher) reference(target uintptr, e extent, boxed descriptor) descripto
 	}
 	switch first := h.word(target); {
 	case h.from(target) == nil:
-		// A variable has no name, and its value may be a secret. Only the type of an interface can be found out.
-		h.add(h.interfaceOf(first))
+		h.variable(first, e)
 	case target < h.codeEnd:
 		h.function(target)
 	case h.from(first) != nil && first < h.codeEnd && (!boxed.valid() || boxed.pointers() > 0):
@@ -127,6 +126,22 @@ func (h *hasher) reference(target uintptr, e extent, boxed descriptor) descripto
 		h.add(h.constant(target, max(e.before, e.after, 1)))
 	}
 	return descriptor{}
+}
+
+// variable adds what lies outside the image, given its first word. A variable has no name, and its value may be a secret, so only
+// a function or the type of an interface is added. From Go 1.27 on, constant function values lie outside the image too.
+func (h *hasher) variable(first uintptr, e extent) {
+	h.add(h.interfaceOf(first))
+	entry := first
+	if e.loaded > 0 { // a variable points to a function value
+		entry = h.word(first)
+	}
+	if f := runtime.FuncForPC(entry); f != nil && f.Entry() == entry {
+		own := len(h.parts)
+		if h.function(entry); !strings.HasPrefix(f.Name(), h.name+".") {
+			h.parts = h.parts[:own] // a Record without digests lacks it
+		}
+	}
 }
 
 func (h *hasher) text(text []byte, isPart bool) {

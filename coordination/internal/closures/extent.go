@@ -89,7 +89,42 @@ func extentAMD64(code []byte, at int) (e extent) {
 	following, _, _ := bytes.Cut(code[next:next+adjacent], call)
 	e.before = search(code, at, -1, reach-bytes.LastIndex(code[at-reach:at], call), anywhere)
 	e.after = search(code, next, 1, len(following), anywhere)
+	if length := chosenLengthAMD64(code, at); length > 0 {
+		e.before, e.after = length, 0
+	}
 	return e
+}
+
+// chosenLengthAMD64 returns the length of a string that a condition chooses, or 0. The lengths of the other choices are close by,
+// so a guess would often be too great.
+func chosenLengthAMD64(code []byte, at int) uintptr {
+	const leaSize, moveSize, conditionalSize = 7, 5, 4
+	next := at + 4
+	begin := next - leaSize
+	conditional := func(i int) bool { return code[i]&0xf8 == 0x48 && code[i+1] == 0x0f && code[i+2]&0xf0 == 0x40 } // CMOV
+	// moveBefore returns the number of the MOV that ends at an offset, and where that begins.
+	moveBefore := func(end int) (uintptr, int) {
+		number, to := numberAMD64(code, end-moveSize)
+		if number >= longest {
+			number = 0
+		}
+		return uintptr(number), end - moveSize - to.register/8
+	}
+	switch length, move := moveBefore(begin); {
+	case length > 0 && (code[next] == 0xeb || code[next] == 0xe9 || code[move-2] == 0xeb || code[move-5] == 0xe9):
+		return length // each branch has a MOV and a LEA, and all but the last end with a JMP
+	case conditional(next) && conditional(begin-conditionalSize):
+		length, _ = moveBefore(begin - conditionalSize)
+		return length
+	case conditional(next) && conditional(begin-leaSize-conditionalSize): // the second LEA of MOV, MOV, CMOV, LEA, LEA, CMOV
+		length, _ = moveBefore(begin - leaSize - conditionalSize)
+		return length
+	case conditional(next+leaSize) && conditional(begin-conditionalSize): // the first
+		_, move = moveBefore(begin - conditionalSize)
+		length, _ = moveBefore(move)
+		return length
+	}
+	return 0
 }
 
 // copiedAMD64 returns how many bytes the first instructions copy from the address in a register.
@@ -141,7 +176,7 @@ func operandAMD64(rex byte, b []byte) (p place, size int) {
 // numberAMD64 returns the number and the destination of a MOV at this offset, or 0.
 func numberAMD64(code []byte, at int) (number uint64, to place) {
 	switch {
-	case code[at]&0xf8 == 0xb8 && code[at-1] != 0x24: // after 0x24 comes an offset from the stack pointer
+	case code[at]&0xf8 == 0xb8 && code[at-1] != 0x24 && (code[at] != 0xbc || code[at-1] == 0x41): // 0xbc 0x24 and an offset address the stack
 		if to.register = int(code[at] & 7); code[at-1] == 0x41 {
 			to.register += 8
 		}

@@ -18,7 +18,7 @@ type image struct {
 	bytes []byte
 	// start and codeEnd are addresses.
 	start, codeEnd uintptr
-	// closures are the anonymous functions, and the wrappers that the compiler has put inside them.
+	// closures are the anonymous functions.
 	closures []function
 	// stepRunners has the entries of the SDK's functions that name a step.
 	stepRunners []uintptr
@@ -38,11 +38,11 @@ const largest = 1 << 28
 
 // running returns the image of this process.
 var running = sync.OnceValue(func() *image { //nolint:gochecknoglobals // it follows from the program's code
-	anchor := reflect.ValueOf(IsName).UnsafePointer()
+	anchor := reflect.ValueOf(enclosing).UnsafePointer()
 	im := &image{codeEnd: uintptr(anchor) + uintptr(sort.Search(largest, func(i int) bool { return runtime.FuncForPC(uintptr(anchor)+uintptr(i)) == nil }))}
 	for im.start = im.codeEnd; runtime.FuncForPC(im.start-1) != nil; {
 		entry := runtime.FuncForPC(im.start - 1).Entry()
-		if name := runtime.FuncForPC(entry).Name(); strings.Contains(name, ".func") {
+		if name := runtime.FuncForPC(entry).Name(); numberOf(name) != "" {
 			im.closures = append(im.closures, function{name, sync.OnceValue(func() code { return im.codeAt(entry) })})
 		} else if short, inSDK := strings.CutPrefix(name, sdkPackage); inSDK && stepRunner.MatchString(short) {
 			im.stepRunners = append(im.stepRunners, entry)

@@ -28,5 +28,7 @@ func TestIsName_KnowsAFunctionOfAHelperThatIsInlinedIntoAnAnonymousOne(t *testin
 		t.Parallel()
 		name := runtime.FuncForPC(reflect.ValueOf(stepFor("a")).Pointer()).Name()
 		require.True(t, closures.IsName(name), name)
+		require.True(t, closures.IsGenerated(name), name)
+		require.False(t, closures.IsName("item.1"))
 	})
 }

@@ -100,12 +100,55 @@ func clients() {
 	step(func() (any, error) { return nil, syncer.Sync() })  // second
 }
 
+//go:noinline
+func apply(fn func(string) error) error { return fn("") }
+
+func values() {
+	step(func() (any, error) { return nil, apply(charge) }) // first
+	step(func() (any, error) { return nil, apply(refund) }) // second
+}
+
+var charger, refunder = charge, refund
+
+func variables(id string) {
+	step(func() (any, error) { return nil, charger(id) })  // first
+	step(func() (any, error) { return nil, refunder(id) }) // second
+}
+
+func choose(condition bool, yes, no string) string {
+	if condition {
+		return yes
+	}
+	return no
+}
+
+func choices(id string) {
+	step(func() (any, error) { return nil, charge(choose(id == "x", "pay", long)) }) // first
+	step(func() (any, error) { return nil, charge(choose(id == "x", "pad", long)) }) // second
+}
+
+const (
+	ten  = "0123456789"
+	long = ten + ten + ten + ten + ten + ten + ten + ten + ten + ten
+)
+
+// flags is a variable whose bytes could be those of a type's descriptor, and differ in each process.
+var flags = [3]uint64{uint64(os.Getpid()), 0, 0x01010100 << 32}
+
+func lookalikes() {
+	step(func() (any, error) { return &flags, charge("") }) // first
+	step(func() (any, error) { return &flags, refund("") }) // second
+}
+
 func twins(a, b string) {
 	step(func() (any, error) { return nil, charge(a) }) // first
 	step(func() (any, error) { return nil, charge(b) }) // second
 }
 
-var all = []any{order, fractions, boxed, structs, fields, clients, twins, numbers, calls, texts, arguments, nested, generic[int], generic[string]}
+var all = []any{
+	order, fractions, boxed, structs, fields, clients, twins, numbers, calls, texts, arguments, nested, generic[int], generic[string],
+	values, variables, choices, lookalikes,
+}
 
 func main() {
 	var result any = closures.OfApplication(nil)
