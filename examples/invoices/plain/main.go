@@ -26,7 +26,7 @@ func (s shop) checkout(ctx dbos.Context, order string) (string, error) {
 		}
 		_, err := s.pool.Exec(ctx, "insert into charge values ($1) on conflict do nothing", order)
 		return "charged " + order, err
-	})
+	}, dbos.WithStepName("charge"))
 }
 
 func run(url, order string) error {
