@@ -32,18 +32,20 @@ func (d changedDriver) TraceQueryStart(ctx context.Context, conn *pgx.Conn, q pg
 func TestCheckDriver_NoticesThatATracerHasNoEffect(t *testing.T) {
 	t.Parallel()
 	d := fixture.Unmigrated(t)
-	check := func(driver changedDriver) error {
+	check := func(driver changedDriver, mode pgx.QueryExecMode) error {
 		config, err := pgxpool.ParseConfig(d.OwnerURL)
 		require.NoError(t, err)
 		driver.QueryTracer = undocumented.DriverTracer(nil)
-		config.ConnConfig.Tracer = driver
+		config.ConnConfig.Tracer, config.ConnConfig.DefaultQueryExecMode = driver, mode
 		pool, err := pgxpool.NewWithConfig(t.Context(), config)
 		require.NoError(t, err)
 		defer pool.Close()
 		defer func() { require.EqualValues(t, 1, pool.Stat().NewConnsCount(), "it breaks no connection") }()
 		return undocumented.CheckDriver(t.Context(), pool)
 	}
-	require.NoError(t, check(changedDriver{}))
-	require.ErrorIs(t, check(changedDriver{copiesArguments: true}), undocumented.ErrUnknownDriver)
-	require.ErrorIs(t, check(changedDriver{keepsContext: true}), undocumented.ErrUnknownDriver)
+	for mode := pgx.QueryExecModeCacheStatement; mode <= pgx.QueryExecModeSimpleProtocol; mode++ {
+		require.NoError(t, check(changedDriver{}, mode), mode)
+		require.ErrorIs(t, check(changedDriver{copiesArguments: true}, mode), undocumented.ErrUnknownDriver, mode)
+		require.ErrorIs(t, check(changedDriver{keepsContext: true}, mode), undocumented.ErrUnknownDriver, mode)
+	}
 }
