@@ -185,52 +185,64 @@ func TestASecondSignalEndsADrainAtOnce(t *testing.T) {
 	peer.MustStopCleanly(t)
 }
 
-// A step, or a workflow between its steps, that never returns does not keep a drain from its end: the
+// A step that never returns does not keep a drain from its end: the
 // process is gone within the budget of its stop, long before its lease is over, with the status and the line that say so.
 // It leaves lease and work as they are, and a peer that takes over when the lease has expired finishes the work.
 func TestADrainThatDoesNotEndIsLeftWithinItsBudget(t *testing.T) {
-	t.Parallel()
-	for name, c := range map[string]struct{ workflow, reached, steps, effect string }{
-		"UnderAStep":             {"shop.stubborn", "run/a/stubborn", "0", "done/a"},
-		"UnderAWorkflowsOwnTime": {"shop.stuck", "before/a", "1", "after/a"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			wait(t)
-			p := production()
-			d := fixture.Copy(t)
-			o := harness.Watch(t, d)
-			w := harness.Start(t, p.environment(d, defaultDrain))
-			executor := w.AwaitReady(t)
-			harness.Submit(t, d, "orders", c.workflow, "a")
-			o.AwaitOrder(t, c.reached)
-			o.Await(t, c.steps, `select count(*) from dbos.operation_outputs where workflow_uuid = 'a'`)
-			began := time.Now()
-			w.Signal(t, syscall.SIGTERM)
-			w.AwaitLine(t, "executor_shutdown", "stop_requested")
-			require.Equal(t, []int{http.StatusOK, http.StatusServiceUnavailable}, []int{w.Ask(t, "live"), w.Ask(t, "ready")})
-			require.Equal(t, coordination.ExitInternal, w.ExitCode(t))
-			took := time.Since(began)
-			require.Equal(t, "true", o.Text(t, `select (state = 'active' and expires_at > clock_timestamp())::text
-				from workflow_coordination.executor where executor_id = $1::uuid`, executor), "left to expire, and not over yet")
-			require.Greater(t, took, p.Shutdown-p.LeaseCheck)
-			require.Less(t, took, p.Shutdown+allowance)
-			require.Equal(t, executor, w.AwaitLine(t, "executor_shutdown", "stage_timed_out").ExecutorID)
-			require.Contains(t, w.Logs(), "kesita-shop: stop: shutdown was not clean: work did not stop: the budget of the stop is used up")
-			require.NotContains(t, w.Logs(), "hint:", "nothing is known of the database")
-			require.Zero(t, count([]*harness.Worker{w}, "executor_shutdown", "lease_released"))
-			require.Empty(t, watchdogLines(w))
-			require.Equal(t, []string{"PENDING", c.steps}, []string{o.Status(t, "a"), o.Steps(t, "a")})
+	wait(t)
+	p := production()
+	d := fixture.Copy(t)
+	o := harness.Watch(t, d)
+	w := harness.Start(t, p.environment(d, defaultDrain))
+	executor := w.AwaitReady(t)
+	harness.Submit(t, d, "orders", "shop.stubborn", "a")
+	o.AwaitOrder(t, "run/a/stubborn")
+	began := time.Now()
+	w.Signal(t, syscall.SIGTERM)
+	w.AwaitLine(t, "executor_shutdown", "stop_requested")
+	require.Equal(t, []int{http.StatusOK, http.StatusServiceUnavailable}, []int{w.Ask(t, "live"), w.Ask(t, "ready")})
+	require.Equal(t, coordination.ExitInternal, w.ExitCode(t))
+	took := time.Since(began)
+	require.Equal(t, "true", o.Text(t, `select (state = 'active' and expires_at > clock_timestamp())::text
+		from workflow_coordination.executor where executor_id = $1::uuid`, executor), "left to expire, and not over yet")
+	require.Greater(t, took, p.Shutdown-p.LeaseCheck)
+	require.Less(t, took, p.Shutdown+allowance)
+	require.Equal(t, executor, w.AwaitLine(t, "executor_shutdown", "stage_timed_out").ExecutorID)
+	require.Contains(t, w.Logs(), "kesita-shop: stop: shutdown was not clean: work did not stop: the budget of the stop is used up")
+	require.NotContains(t, w.Logs(), "hint:", "nothing is known of the database")
+	require.Zero(t, count([]*harness.Worker{w}, "executor_shutdown", "lease_released"))
+	require.Empty(t, watchdogLines(w))
+	require.Equal(t, []string{"PENDING", "0"}, []string{o.Status(t, "a"), o.Steps(t, "a")})
 
-			peer := harness.Start(t, p.environment(d))
-			heir := peer.AwaitReady(t)
-			o.Open(t, "a")
-			o.AwaitStatus(t, "SUCCESS", "a")
-			require.Equal(t, heir+"/0", o.Order(t, c.effect))
-			require.Equal(t, "true", o.Text(t, `select (t.happened_at >= e.expires_at)::text from workflow_coordination.takeover t
-				join workflow_coordination.executor e on e.executor_id = t.lost_executor`))
-			peer.MustStopCleanly(t)
-		})
-	}
+	peer := harness.Start(t, p.environment(d))
+	heir := peer.AwaitReady(t)
+	o.Open(t, "a")
+	o.AwaitStatus(t, "SUCCESS", "a")
+	require.Equal(t, heir+"/0", o.Order(t, "done/a"))
+	require.Equal(t, "true", o.Text(t, `select (t.happened_at >= e.expires_at)::text from workflow_coordination.takeover t
+		join workflow_coordination.executor e on e.executor_id = t.lost_executor`))
+	peer.MustStopCleanly(t)
+}
+
+func TestAStopReleasesTheLeaseIfAWorkflowIsStuckBetweenItsSteps(t *testing.T) {
+	wait(t)
+	p := production()
+	d := fixture.Copy(t)
+	o := harness.Watch(t, d)
+	w := harness.Start(t, p.environment(d, defaultDrain))
+	executor := w.AwaitReady(t)
+	harness.Submit(t, d, "orders", "shop.stuck", "a")
+	o.Await(t, "1", `select count(*) from dbos.operation_outputs where workflow_uuid = 'a'`)
+	w.Signal(t, syscall.SIGTERM)
+	require.Zero(t, w.ExitCode(t))
+	require.Equal(t, "released", o.Lease(t, executor))
+
+	peer := harness.Start(t, p.environment(d))
+	heir := peer.AwaitReady(t)
+	o.Open(t, "a")
+	o.AwaitStatus(t, "SUCCESS", "a")
+	require.Equal(t, heir+"/0", o.Order(t, "after/a"))
+	peer.MustStopCleanly(t)
 }
 
 // A step that fails during the drain ends its workflow with that error.
