@@ -265,7 +265,7 @@ func (r *Runtime) standing() map[string]plain.Standing {
 	for _, id := range held {
 		standing[id] = max(standing[id], plain.Held)
 	}
-	for _, id := range working {
+	for _, id := range append(working, r.progress.Outlasting()...) {
 		standing[id] = plain.Working
 	}
 	return standing
@@ -309,6 +309,9 @@ func (r *Runtime) stopServices() {
 // endLease releases the lease, or leaves it to expire. err says why the work has not stopped, and
 // is nil if it has.
 func (r *Runtime) endLease(ctx context.Context, err error) error {
+	if err == nil && !r.watchdogTripped() {
+		err = r.awaitParallelSteps(ctx)
+	}
 	r.drain.claims.Stop()
 	r.handovers.Stop()
 	r.peers.Stop()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kesita/platform/coordination/internal/plain"
+	"github.com/kesita/platform/coordination/timing"
 )
 
 // endIdleRuns is for a shutdown that some workflows have outlasted. That is normal for a parent that awaits a queued child,
@@ -32,6 +33,20 @@ func (r *Runtime) endIdleRuns(ctx context.Context) bool {
 		}
 	}
 	return !busy() // a step may have begun before its run was ended
+}
+
+// awaitParallelSteps gives the cancelled steps of dbos.Go a moment to return, which the SDK's shutdown does not.
+func (r *Runtime) awaitParallelSteps(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, r.config.Timing.LeaseCheck)
+	defer cancel()
+	for len(r.progress.Outlasting()) > 0 {
+		select {
+		case <-ctx.Done():
+			return errOverBudget
+		case <-time.After(timing.DrainPoll):
+		}
+	}
+	return nil
 }
 
 // beginCall is lease.Lease.BeginCall, and counts the call for endIdleRuns.

@@ -124,3 +124,88 @@ func TestPlainDrain_TheErrorOfAHandoverMatchesCanceled(t *testing.T) {
 	require.NoError(t, coordination.Drain(a.sdk))
 	require.ErrorIs(t, <-failures, context.Canceled)
 }
+
+// selectOne runs a step with dbos.Go. A shutdown ends the wait for it, so the workflow returns before the step does.
+func selectOne(ctx dbos.Context, step dbos.Step[string]) (string, error) {
+	outcome, err := dbos.Go(ctx, step)
+	if err != nil {
+		return "", err
+	}
+	return dbos.Select(ctx, []<-chan dbos.StepOutcome[string]{outcome})
+}
+
+// slowStep returns a step that closes begun. If it cooperates, it returns soon after its cancellation, and otherwise after the test.
+func slowStep(t *testing.T, cooperates bool) (_ dbos.Step[string], begun chan struct{}) {
+	t.Helper()
+	begun = make(chan struct{})
+	return func(ctx context.Context) (string, error) {
+		close(begun)
+		if !cooperates {
+			<-t.Context().Done()
+		}
+		<-ctx.Done()
+		<-time.After(100 * time.Millisecond)
+		return "", ctx.Err()
+	}, begun
+}
+
+func TestPlainShutdown_KeepsTheLeaseOnlyWhileAStepRuns(t *testing.T) {
+	t.Parallel()
+	afterAwaiting := func(ctx dbos.Context, step dbos.Step[string]) (string, error) {
+		return dbos.RunAsStep(ctx, func(ctx context.Context) (string, error) {
+			handle, err := dbos.RetrieveWorkflow[string](ctx.(dbos.Context), "waits")
+			if err != nil {
+				return "", err
+			}
+			_, _ = handle.GetResult(dbos.WithHandleTimeout(time.Second))
+			return step(ctx)
+		})
+	}
+	for name, c := range map[string]struct {
+		run                      func(dbos.Context, dbos.Step[string]) (string, error)
+		cooperates, anotherWaits bool
+		lease, status            string
+	}{
+		"Parallel":             {selectOne, false, false, "active", "PENDING"},
+		"ParallelBesideAWait":  {selectOne, false, true, "active", "PENDING"},
+		"ParallelThatReturns":  {selectOne, true, false, "released", "ENQUEUED"},
+		"ThatAwaitedAWorkflow": {afterAwaiting, false, true, "active", "PENDING"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			d := fixture.Copy(t)
+			a, o := openPlain(t, sdkConfig(d)), harness.Watch(t, d)
+			step, begun := slowStep(t, c.cooperates)
+			order := func(ctx dbos.Context, id string) (string, error) {
+				if id == "waits" {
+					return dbos.Recv[string](outlasting(t, ctx), "go", time.Hour)
+				}
+				return c.run(ctx, step)
+			}
+			if a.launch(t, order); c.anotherWaits {
+				a.start(t, order, "waits")
+				o.Await(t, "1", `select count(*) from dbos.operation_outputs where function_name = 'DBOS.sleep'`)
+			}
+			a.start(t, order, "works")
+			<-begun
+			_ = dbos.Shutdown(a.sdk, time.Second)
+			require.Equal(t, c.lease, o.Lease(t, a.id()))
+			require.Equal(t, c.status, o.Status(t, "works"))
+		})
+	}
+}
+
+func TestShutdown_KeepsTheLeaseWhileAParallelStepOutlastsAWorkflowOfOurAPI(t *testing.T) {
+	t.Parallel()
+	d := fixture.Copy(t)
+	step, begun := slowStep(t, false)
+	w := launch(t, config(d), func(r *worker) {
+		workflow.Register(r, "shop.order", func(ctx workflow.Context, _ harness.Order) (string, error) { return selectOne(ctx, step) })
+	})
+	harness.Submit(t, d, orders, "shop.order", "one")
+	<-begun
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+	defer cancel()
+	require.ErrorIs(t, w.stop(ctx), coordination.ErrNotClean)
+	require.Equal(t, "active", harness.Watch(t, d).Lease(t, w.id()))
+}

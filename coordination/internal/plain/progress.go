@@ -65,7 +65,7 @@ func (p *Progress) Idle() (idle []Idle) {
 		running[id] = true
 	}
 	for id := range p.byWorkflow {
-		if !running[id] {
+		if !running[id] && p.runs.sdk.Load().Err() == nil { // Outlasting needs those that a shutdown has interrupted
 			p.forget(id)
 		}
 	}

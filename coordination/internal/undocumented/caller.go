@@ -1,6 +1,7 @@
 package undocumented
 
 import (
+	"fmt"
 	"runtime"
 	"strings"
 )
@@ -66,3 +67,21 @@ func InStep() bool {
 }
 
 var steps stackMemo[bool] //nolint:gochecknoglobals // a cache of what follows from the program's code
+
+// StepGoroutines returns the numbers of the goroutines that are in a step of the SDK. It stops the whole process for a moment.
+// It relies on the names of two methods. If they changed, a shutdown could release the lease during a step of dbos.Go.
+func StepGoroutines() map[uint64]bool {
+	const usualTrace = 4 << 10
+	traces := make([]byte, usualTrace*runtime.NumGoroutine())
+	for runtime.Stack(traces, true) == len(traces) {
+		traces = make([]byte, 2*len(traces))
+	}
+	inStep := map[uint64]bool{}
+	for trace := range strings.SplitSeq(string(traces), "\n\n") {
+		var id uint64
+		if _, err := fmt.Sscanf(trace, "goroutine %d", &id); err == nil {
+			inStep[id] = strings.Contains(trace, "\n"+sdkModule+"/dbos.(*dbosContext).RunAs")
+		}
+	}
+	return inStep
+}
