@@ -65,6 +65,8 @@
 //     fields, the statements that a replay and a start send, and the log message about a queue that
 //     is nil. If that changed, the worker would refuse to start, or the replay check would fail its
 //     self-test.
+//   - StepGoroutines: the names of the methods that run a step. If that changed, a stop could
+//     release the lease during a step of dbos.Go.
 //
 // The package also has the names under which the SDK stores its own steps and values, such as
 // DBOS.sleep. Kesita's SQL uses the same names, and waits_in_sdk recognises a workflow that waits
