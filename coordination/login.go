@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kesita/platform/coordination/event"
+	"github.com/kesita/platform/coordination/internal/admission"
 	"github.com/kesita/platform/coordination/internal/signin"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/loop"
@@ -22,6 +23,8 @@ var errLoginRefused = fmt.Errorf("the worker cannot open new connections: %w", p
 type loginWatch struct {
 	*loop.Loop
 	r *Runtime
+	// gate reports the refusals. It lasts only while something refers to it.
+	gate *admission.Gate
 	// own is the login of Kesita's connections, and pools are those of the application's.
 	own, pools lease.Logins
 	// suspected is set when a connection was refused. since is when a trial first confirmed that, or nil.
@@ -30,8 +33,9 @@ type loginWatch struct {
 }
 
 func newLoginWatch(r *Runtime) *loginWatch {
-	w := &loginWatch{r: r}
+	w := &loginWatch{r: r, gate: admission.Of(r.identity.ExecutorID)}
 	w.Loop = loop.New(loop.Every(r.config.Timing.LeaseCheck), w.runOnce)
+	w.gate.OnRefusedLogin(w.suspect)
 	return w
 }
 

@@ -47,7 +47,6 @@ func newRuntime(config Config, s settings) *Runtime {
 	r.fence, r.handovers = runfence.New(r.terminate), r.newHandovers()
 	r.fence.Discarded = r.requeueDiscarded
 	r.loginWatch = newLoginWatch(r)
-	r.identity.LoginRefused = r.loginWatch.suspect
 	r.runs = managedRuns{r}
 	r.drain.claims, r.drain.empty = loop.New(loop.Every(timing.DrainPoll), r.returnClaims), make(chan struct{})
 	r.watchdog = monitor.NewWatchdog(config.Timing, r.log, func() { config.Exit(ExitRestart) })

@@ -42,8 +42,6 @@ type Identity struct {
 	// Refused is called for each write that the fence refuses, even if the writer ignores the
 	// error. It may be nil.
 	Refused func(error)
-	// LoginRefused is called when a connection fails because its login is refused. It may be nil.
-	LoginRefused func()
 	// Acquired is called each time that a pool hands out a connection. It may be nil.
 	Acquired func(ctx context.Context, conn *pgx.Conn)
 	// AnyTransport accepts a URL that does not verify the server's certificate. Without it, such a
@@ -144,8 +142,8 @@ func (id Identity) noteRefusal(e *pgconn.PgError) {
 }
 
 func (id Identity) noteRefusedLogin(err error) {
-	if id.LoginRefused != nil && signin.IsRefusal(err) {
-		id.LoginRefused()
+	if signin.IsRefusal(err) {
+		admission.Of(id.ExecutorID).NoteRefusedLogin()
 	}
 }
 

@@ -40,6 +40,8 @@ type Gate struct {
 	released atomic.Bool
 	// dialsResumed is set during PauseDials, and is closed at its end.
 	dialsResumed atomic.Pointer[chan struct{}]
+	// loginRefused is the argument of OnRefusedLogin.
+	loginRefused atomic.Pointer[func()]
 
 	// mu guards server, and the sessions whose servers are known.
 	mu       sync.Mutex
@@ -92,6 +94,16 @@ func (g *Gate) Open(holder Holder, server Server) {
 
 // Release makes all sessions of an adopted database read-only, because the executor has given up its lease.
 func (g *Gate) Release() { g.released.Store(true) }
+
+// OnRefusedLogin sets the function that NoteRefusedLogin calls.
+func (g *Gate) OnRefusedLogin(notify func()) { g.loginRefused.Store(&notify) }
+
+// NoteRefusedLogin reports that a connection of the executor has failed because its login was refused.
+func (g *Gate) NoteRefusedLogin() {
+	if notify := g.loginRefused.Load(); notify != nil {
+		(*notify)()
+	}
+}
 
 // session is what a connection keeps under sessionKey.
 type session struct {
