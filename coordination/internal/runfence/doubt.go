@@ -82,6 +82,16 @@ func (r *Run) AwaitOtherSteps(ctx context.Context, step int) {
 	}
 }
 
+// onlyWaitingStepsAreOpen reports whether steps are open, and all are in AwaitOtherSteps. The caller holds mu.
+func (r *Run) onlyWaitingStepsAreOpen() bool {
+	for _, step := range r.open {
+		if !step.waiting {
+			return false
+		}
+	}
+	return len(r.open) > 0
+}
+
 // Discard ends the run, and tells Fence.Discarded.
 func (r *Run) Discard() {
 	if r == nil || r.Ended() {

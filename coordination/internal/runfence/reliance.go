@@ -33,8 +33,11 @@ func (r *Run) Recorded(step int, sent time.Time) {
 	r.steps[step/64] |= 1 << (step % 64)
 	delete(r.open, step)
 	r.covered = later(r.covered, sent)
+	due := r.onlyWaitingStepsAreOpen()
 	r.mu.Unlock()
-	if inDoubt { // the former server has answered, but the check came first
+	// The step itself is in doubt if the former server has answered, but the check came first. A step that waits in
+	// AwaitOtherSteps would notice too late that its turn has come, because the workflow may return without its result.
+	if inDoubt || due {
 		r.Discard()
 	}
 }
