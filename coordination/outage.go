@@ -51,7 +51,24 @@ func (r *Runtime) logChange(ctx context.Context, change lease.Change, discarded,
 // requeueDiscarded implements runfence.Fence.Discarded. Package plain requeues its own workflows.
 func (r *Runtime) requeueDiscarded(workflowID string) {
 	r.log.Warn(r.sdk, event.Workflow, event.Infrastructure, slog.String("workflow_id", workflowID))
-	go r.returnDropped(workflowID)
+	go func() {
+		r.awaitDatabase()
+		r.returnDropped(workflowID)
+	}()
+}
+
+// awaitDatabase blocks for as long as an outage lasts, or until the SDK is shut down.
+func (r *Runtime) awaitDatabase() {
+	for {
+		if _, err := r.lease.CheckShared(r.sdk); pgerr.Of(err) != pgerr.Outage {
+			return
+		}
+		select {
+		case <-r.sdk.Done():
+			return
+		case <-time.After(r.config.Timing.LeaseCheckRetry):
+		}
+	}
 }
 
 // excuseOutage tells the watchdog that the database could not serve this process, if that is what err says.
