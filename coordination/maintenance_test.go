@@ -267,7 +267,7 @@ func TestMaintenance_ARunContinuesOnlyIfTheServerHasWhatItReliesOn(t *testing.T)
 	inBothDatabases(t, func(t *testing.T, b *bank) {
 		debit, credit := execute(addOrder, "debit"), execute(addOrder, "credit")
 		b.scripts = map[string]transfer{
-			"untouched":  {debit, inTurn(b.await("begin"), b.await("end"), credit)},
+			"untouched":  {debit, inTurn(b.await("begin"), execute(readOrders, ""), b.await("end"), credit)},
 			"checkpoint": {inTurn(b.await("begin"), debit), inTurn(b.await("end"), credit)},
 			"write":      {inTurn(b.await("begin"), debit, b.await("end")), credit},
 			"function":   {inTurn(b.await("begin"), execute(`select shop.book($1)`, "debit"), b.await("end")), credit},
@@ -295,7 +295,7 @@ func TestMaintenance_ARunContinuesOnlyIfTheServerHasWhatItReliesOn(t *testing.T)
 			require.Equal(t, "1", o.Text(t, attemptsOf, id), id)
 		}
 		for _, api := range apis {
-			require.Equal(t, 1, a.runs(api+" untouched credit"), "a step that has not used the database is not repeated")
+			require.Equal(t, 1, a.runs(api+" untouched credit"), "a step that has only read is not repeated")
 		}
 		require.Equal(t, "0", o.Text(t, `select count(*) from shop.orders where id like '% claim %'`), "a workflow that the server never had leaves no credit")
 		require.Zero(t, a.exit.Load())

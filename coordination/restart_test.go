@@ -4,6 +4,7 @@ package coordination_test
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"os"
 	"os/exec"
@@ -16,8 +17,11 @@ import (
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/stretchr/testify/require"
 
+	"github.com/kesita/platform/coordination"
+	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/coordination/workflow"
 	"github.com/kesita/platform/test/harness"
@@ -213,6 +217,114 @@ func TestRestart_AStepWhoseWriteIsLostGoesOnAndIsRepeatedOnce(t *testing.T) {
 	}
 }
 
+func TestRestart_ACrashRepeatsOnlyTheStepsThatMayHaveWritten(t *testing.T) { //nolint:paralleltest // it has early pools
+	b := newBank(t, true)
+	early := earlyPool(t, b.url)
+	pooled := stdlib.OpenDBFromPool(early)
+	direct, err := sql.Open(coordination.DriverName, b.url)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, errors.Join(direct.Close(), pooled.Close())) }()
+	read := func(ctx context.Context, _ *plainApp, id string) error {
+		var count int
+		var batch pgx.Batch
+		batch.Queue(readOrders, id)
+		return errors.Join(early.Ping(ctx), early.QueryRow(ctx, readOrders, id).Scan(&count), early.SendBatch(ctx, &batch).Close(),
+			pooled.QueryRowContext(ctx, readOrders, id).Scan(&count), direct.QueryRowContext(ctx, readOrders, id).Scan(&count))
+	}
+	cases := map[string]struct {
+		use  func(context.Context, *plainApp, string) error
+		runs int
+	}{
+		"reads":    {read, 1},
+		"careless": {func(_ context.Context, a *plainApp, id string) error { return read(context.Background(), a, id) }, 1},
+		"batch": {func(ctx context.Context, _ *plainApp, id string) error {
+			var batch pgx.Batch
+			batch.Queue(readOrders, id)
+			batch.Queue(addOrder, id)
+			return early.SendBatch(ctx, &batch).Close()
+		}, 2},
+		"copy": {func(ctx context.Context, _ *plainApp, _ string) error {
+			_, err := early.CopyFrom(ctx, pgx.Identifier{"shop", "orders"}, []string{"id"}, pgx.CopyFromRows(nil))
+			return err
+		}, 2},
+		"raw":         {func(ctx context.Context, _ *plainApp, _ string) error { return writeRaw(ctx, pooled, false) }, 2},
+		"transaction": {func(ctx context.Context, _ *plainApp, _ string) error { return writeRaw(ctx, direct, true) }, 2},
+	}
+	b.scripts = map[string]transfer{}
+	for name, c := range cases {
+		b.scripts[name] = transfer{inTurn(b.await("begin"), c.use, b.await("end")), inTurn()}
+	}
+	pace := rareRenewals()
+	a := b.open(t, pace)
+	for name := range cases {
+		b.submit(t, a, name)
+	}
+	awaitRuns(t, "at begin", len(apis)*len(cases), a)
+	harness.Await(t, "no renewal is due soon", func() bool { return a.Usage().LeaseLeft > pace.Lease-pace.Renew/4 })
+	close(b.gate("begin"))
+	awaitRuns(t, "at end", len(apis)*len(cases), a)
+
+	b.restart(t, postgres.Immediate)
+	a.awaitCheck(t, 1)
+	early.Reset()
+	direct.SetMaxIdleConns(0)
+	close(b.gate("end"))
+
+	o := harness.Watch(t, b.d)
+	for name, c := range cases {
+		for _, api := range apis {
+			id := api + " " + name
+			require.Equal(t, "SUCCESS", endOf(t, o, id), id)
+			require.Equal(t, c.runs, a.runs(id+" debit"), id)
+		}
+	}
+}
+
+// writeRaw writes through the pgconn of a connection of database/sql.
+func writeRaw(ctx context.Context, db *sql.DB, inTransaction bool) error {
+	conn, err := db.Conn(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	return conn.Raw(func(raw any) error {
+		inner := raw.(*stdlib.Conn).Conn()
+		write := func(pgx.Tx) error { return inner.PgConn().Exec(ctx, `select shop.book('raw')`).Close() }
+		if inTransaction {
+			return pgx.BeginFunc(ctx, inner, write)
+		}
+		return write(nil)
+	})
+}
+
+func TestRestart_AStepInDoubtIsRepeatedEvenIfNobodyAwaitsIt(t *testing.T) {
+	t.Parallel()
+	b := newBank(t, true)
+	a := b.prepare(t, rareRenewals())
+	order := func(ctx dbos.Context, id string) (string, error) {
+		_, err := dbos.Go(ctx, func(ctx context.Context) (string, error) {
+			defer a.count("returned")
+			return "", inTurn(b.await("begin"), execute(addOrder, "debit"), b.await("end"))(ctx, a, id)
+		})
+		if err = errors.Join(err, b.await("checked")(ctx, a, id)); err != nil {
+			return "", err
+		}
+		return "done", a.scripted(ctx, id, "credit", b.await("credit"))
+	}
+	handle := a.launch(t, order).start(t, order, "one")
+	awaitRuns(t, "at begin", 1, a)
+	b.failOver(t, a, func() { close(b.gate("begin")); awaitRuns(t, "at end", 1, a) })
+	close(b.gate("checked"))
+	awaitRuns(t, "at credit", 1, a)
+
+	close(b.gate("end"))
+	awaitRuns(t, "returned", 1, a)
+	time.AfterFunc(time.Second, func() { close(b.gate("credit")) })
+
+	require.Equal(t, "done", resultOf(t, handle))
+	harness.Watch(t, b.d).Await(t, "1", readOrders, "one debit")
+}
+
 func TestRestart_ACrashLeavesARunAloneThatIsNotInAStep(t *testing.T) {
 	t.Parallel()
 	b := newBank(t, true)
@@ -278,12 +390,12 @@ func TestRestart_AnOutageDoesNotUseUpTheBudgetOfAServicesStep(t *testing.T) {
 	network, address := harness.Between(t, d.WorkerURL)
 	c.DatabaseURL, c.Timing = address, patient()
 	var cut sync.Once
-	launch(t, c, func(w *worker) {
+	service := launch(t, c, func(w *worker) {
 		workflow.Register(w, "own", func(ctx workflow.Context, _ string) (string, error) {
 			return workflow.RunStep(ctx, "debit", func(ctx context.Context) (string, error) {
 				cut.Do(func() {
 					network.Cut()
-					context.AfterFunc(ctx, network.Heal)
+					context.AfterFunc(ctx, func() { time.AfterFunc(2*time.Second, network.Heal) })
 				})
 				_, err := w.pool.Exec(ctx, addOrder, "one")
 				return "", err
@@ -295,4 +407,5 @@ func TestRestart_AnOutageDoesNotUseUpTheBudgetOfAServicesStep(t *testing.T) {
 	o := harness.Watch(t, d)
 	require.Equal(t, "SUCCESS", endOf(t, o, "one"))
 	require.Equal(t, "1", o.Text(t, attemptsOf, "one"))
+	require.Zero(t, service.log.count(event.Stray, event.NeverStarted), "it need not wait for the search for strays")
 }

@@ -3,14 +3,14 @@ package runfence
 import (
 	"context"
 	"errors"
-	"runtime"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/kesita/platform/coordination/internal/undocumented"
 )
 
 // The keys of a connection's custom data.
@@ -145,26 +145,21 @@ func (t Tracer) TraceAcquireEnd(ctx context.Context, _ *pgxpool.Pool, data pgxpo
 	if data.Conn == nil {
 		return
 	}
-	switch run := t.RunOf(ctx); {
+	run := t.RunOf(ctx)
+	if run == nil && (t.Writes == nil || !undocumented.InStep()) {
+		return
+	}
+	acquisition := undocumented.CurrentAcquisition()
+	switch {
 	case run == nil:
 	case run.AwaitEarlier(ctx) != nil || !run.hold(data.Conn):
 		_ = data.Conn.Close(ctx)
-	case !acquiredByDatabaseSQL():
+	case !acquisition.ByDatabaseSQL:
 		data.Conn.PgConn().CustomData()[keptKey] = true
 	}
-	t.beginUse(data.Conn, acquisitionKey)
-}
-
-// acquiredByDatabaseSQL reports whether the caller of Acquire is pgx's driver for database/sql. That
-// package may keep the connection for other users after the run is done with it.
-func acquiredByDatabaseSQL() bool {
-	var callers [10]uintptr
-	for _, pc := range callers[:runtime.Callers(3, callers[:])] {
-		if strings.HasPrefix(runtime.FuncForPC(pc-1).Name(), "github.com/jackc/pgx/v5/stdlib.") {
-			return true
-		}
+	if acquisition.Exposed {
+		t.beginUse(data.Conn, acquisitionKey)
 	}
-	return false
 }
 
 // TraceRelease implements pgxpool.ReleaseTracer.
@@ -175,19 +170,22 @@ func (t Tracer) TraceRelease(_ *pgxpool.Pool, data pgxpool.TraceReleaseData) {
 	Done(data.Conn)
 }
 
-// begin returns the context with which to send a statement. barred says that Fence.Bar forbids it.
-func (t Tracer) begin(ctx context.Context, conn *pgx.Conn, barred bool) context.Context {
+// begin returns the context with which to send a statement. writes says that it may write or commit, and barred that
+// Fence.Bar forbids it.
+func (t Tracer) begin(ctx context.Context, conn *pgx.Conn, writes, barred bool) context.Context {
 	ctx = Admit(ctx, conn, t.RunOf(ctx))
 	if barred {
 		return Refuse(ctx)
 	}
-	t.beginUse(conn, statementKey)
+	if writes {
+		t.beginUse(conn, statementKey)
+	}
 	return ctx
 }
 
 // TraceQueryStart implements pgx.QueryTracer.
 func (t Tracer) TraceQueryStart(ctx context.Context, conn *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
-	return t.begin(ctx, conn, t.Writes.refusesBarred(data.SQL))
+	return t.begin(ctx, conn, t.counts(data.SQL), t.Writes.refusesBarred(data.SQL))
 }
 
 // TraceQueryEnd implements pgx.QueryTracer.
@@ -198,7 +196,8 @@ func (t Tracer) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, data pgx.Trac
 // TraceBatchStart implements pgx.BatchTracer.
 func (t Tracer) TraceBatchStart(ctx context.Context, conn *pgx.Conn, data pgx.TraceBatchStartData) context.Context {
 	refused := func(q *pgx.QueuedQuery) bool { return t.Writes.refusesBarred(q.SQL) }
-	return t.begin(ctx, conn, t.Writes.Barred() && slices.ContainsFunc(data.Batch.QueuedQueries, refused))
+	writes := slices.ContainsFunc(data.Batch.QueuedQueries, func(q *pgx.QueuedQuery) bool { return t.counts(q.SQL) })
+	return t.begin(ctx, conn, writes, t.Writes.Barred() && slices.ContainsFunc(data.Batch.QueuedQueries, refused))
 }
 
 // TraceBatchQuery implements pgx.BatchTracer.
@@ -211,7 +210,7 @@ func (t Tracer) TraceBatchEnd(ctx context.Context, conn *pgx.Conn, data pgx.Trac
 
 // TraceCopyFromStart implements pgx.CopyFromTracer.
 func (t Tracer) TraceCopyFromStart(ctx context.Context, conn *pgx.Conn, _ pgx.TraceCopyFromStartData) context.Context {
-	return t.begin(ctx, conn, t.Writes.Barred())
+	return t.begin(ctx, conn, true, t.Writes.Barred())
 }
 
 // TraceCopyFromEnd implements pgx.CopyFromTracer.

@@ -9,8 +9,8 @@ import (
 	"github.com/kesita/platform/coordination/internal/undocumented"
 )
 
-// usage says when the application's connections were last used. Every use counts as a possible write: the text of a
-// statement does not show whether it writes, and pgconn has no tracer.
+// usage says when the application's connections were last used in a way that may have written. That includes every
+// commit, and all the time for which the application holds a connection, because pgconn has no tracer.
 type usage struct {
 	mu sync.Mutex
 	// open counts the uses that have not ended. They may have committed at any time.
@@ -64,6 +64,9 @@ const (
 	acquisitionKey = "kesita.run.acquisition"
 	statementKey   = "kesita.run.statement"
 )
+
+// counts reports whether a statement is a use; see usage.
+func (t Tracer) counts(sql string) bool { return t.Writes != nil && effectOf(sql) != reads }
 
 // beginUse notes that a use of one of the application's connections begins.
 func (t Tracer) beginUse(conn *pgx.Conn, key string) {

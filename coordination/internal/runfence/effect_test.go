@@ -6,15 +6,15 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestMayWrite_TakesOnlyAnEvidentReadForOne(t *testing.T) {
-	for want, statements := range map[bool][]string{
-		false: {
-			"commit", " END;",
+func TestEffectOf_TakesOnlyAnEvidentReadForOne(t *testing.T) {
+	for want, statements := range map[effect][]string{
+		reads: {
 			"", "-- ping", "select 1;", "BEGIN ISOLATION LEVEL SERIALIZABLE", "rollback", "show timezone",
 			"-- name: GetOrder :one\nSELECT id, updated_at FROM orders WHERE id = ANY($1) AND state IN ('a', 'b')",
 			`with recent as (select count(*) from "orders") select * from recent`,
 		},
-		true: {
+		commits: {"commit", " END;"},
+		writes: {
 			"insert into orders values (1)", "call pay(1)", "do $$ begin end $$", "truncate orders", "the_name_of_a_prepared_statement",
 			"select pay(1)", `select "pay" (1)`, "select shop.pay\n(1)", "select nextval('n')", "select 1 into copy",
 			"with gone as (delete from orders returning id) select * from gone",
@@ -22,7 +22,7 @@ func TestMayWrite_TakesOnlyAnEvidentReadForOne(t *testing.T) {
 		},
 	} {
 		for _, sql := range statements {
-			assert.Equal(t, want, mayWrite(sql), sql)
+			assert.Equal(t, want, effectOf(sql), sql)
 		}
 	}
 }

@@ -6,11 +6,14 @@ import (
 	"unicode"
 )
 
-// refusesBarred reports whether Fence.Bar forbids the calling goroutine a statement. f may be nil.
-func (f *Fence) refusesBarred(sql string) bool {
-	strict := f.bar()
-	return strict != nil && mayWrite(sql) && (isClosed(strict) || evidentWrite.MatchString(sql))
-}
+// effect is what a statement may do to the database.
+type effect int
+
+const (
+	reads effect = iota
+	writes
+	commits
+)
 
 const (
 	// openingWords begin the statements that need not write.
@@ -26,27 +29,33 @@ const (
 var evidentWrite = regexp.MustCompile(`(?is)\b((insert|merge)\s+into|delete\s+from|update(\s+[^\s;,]+){1,4}\s+set)\b|` +
 	`(^|;)(\s|--[^\n]*\n|/\*.*?\*/)*(truncate|copy|call|do|notify|create|alter|drop|refresh)\b`)
 
-// mayWrite judges a statement of the application by its text, because the server does not say whether a SELECT has
+// refusesBarred reports whether Fence.Bar forbids the calling goroutine a statement. f may be nil.
+func (f *Fence) refusesBarred(sql string) bool {
+	strict := f.bar()
+	return strict != nil && effectOf(sql) == writes && (isClosed(strict) || evidentWrite.MatchString(sql))
+}
+
+// effectOf judges a statement of the application by its text, because the server does not say whether a SELECT has
 // written. It errs towards writes: the call of any function that it does not know counts as one, even inside a string.
-func mayWrite(sql string) bool {
+func effectOf(sql string) effect {
 	for sql = strings.TrimSpace(sql); strings.HasPrefix(sql, "--"); sql = strings.TrimSpace(sql) {
 		_, sql, _ = strings.Cut(sql, "\n")
 	}
 	word, rest := nextWord(sql)
 	switch {
 	case strings.Contains(strings.TrimRight(sql, ";"), ";"), strings.HasPrefix(sql, "/*"):
-		return true
+		return writes
 	case word == "commit" && !strings.Contains(rest, "'") || word == "end": // COMMIT PREPARED names another transaction
-		return false
+		return commits
 	case word != "" && !isAmong(openingWords, word):
-		return true
+		return writes
 	}
 	for ; word != ""; word, rest = nextWord(rest) {
 		if isAmong(writingWords, word) || strings.HasPrefix(strings.TrimLeft(rest, "\" \t\r\n"), "(") && !isAmong(harmlessCalls, word) {
-			return true
+			return writes
 		}
 	}
-	return false
+	return reads
 }
 
 func isAmong(words, word string) bool { return strings.Contains(words, " "+word+" ") }
