@@ -67,6 +67,8 @@
 //     self-test.
 //   - StepGoroutines: the names of the methods that run a step. If that changed, a stop could
 //     release the lease during a step of dbos.Go.
+//   - CurrentAcquisition: that the methods of pgx's pool call Acquire. If that changed, a step that
+//     has only read could be repeated after a fail-over.
 //
 // The package also has the names under which the SDK stores its own steps and values, such as
 // DBOS.sleep. Kesita's SQL uses the same names, and waits_in_sdk recognises a workflow that waits
