@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/kesita/platform/coordination/event"
+	"github.com/kesita/platform/coordination/internal/plain"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/coordination/workflow"
@@ -46,7 +47,7 @@ func logStart(ctx context.Context, logger *slog.Logger, err error) {
 // sdkLogger returns the logger for the SDK. It adds Kesita's operation and reason to the SDK's
 // warnings and errors, and drops all records of lower levels.
 func (r *Runtime) sdkLogger() *slog.Logger {
-	return slog.New(sdkLogHandler{r.log.Slog().Handler(), r.returnDropped, r.isIntended, r.isStopping}).With("operation", string(event.Workflow), "reason", string(event.SDK))
+	return slog.New(sdkLogHandler{r.log.Slog().Handler(), r.returnDropped, r.isIntended, r.isStopping, r.progress}).With("operation", string(event.Workflow), "reason", string(event.SDK))
 }
 
 // isIntended reports whether an error that the SDK logs is no fault: a run has ended without an
@@ -66,6 +67,7 @@ type sdkLogHandler struct {
 	dropped  func(workflowID string)
 	intended func(err error) bool
 	stopping func() bool
+	progress *plain.Progress
 }
 
 func (sdkLogHandler) Enabled(_ context.Context, level slog.Level) bool {
@@ -74,6 +76,7 @@ func (sdkLogHandler) Enabled(_ context.Context, level slog.Level) bool {
 
 func (w sdkLogHandler) Handle(ctx context.Context, record slog.Record) error {
 	out := slog.NewRecord(record.Time, record.Level, record.Message, record.PC)
+	w.progress.NoteRetry(record)
 	intended := false
 	if w.stopping() {
 		out.Level = min(out.Level, slog.LevelWarn)
@@ -99,11 +102,11 @@ func (w sdkLogHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	for i, a := range attrs {
 		clean[i] = withoutData(a)
 	}
-	return sdkLogHandler{w.Handler.WithAttrs(clean), w.dropped, w.intended, w.stopping}
+	return sdkLogHandler{w.Handler.WithAttrs(clean), w.dropped, w.intended, w.stopping, w.progress}
 }
 
 func (w sdkLogHandler) WithGroup(name string) slog.Handler {
-	return sdkLogHandler{w.Handler.WithGroup(name), w.dropped, w.intended, w.stopping}
+	return sdkLogHandler{w.Handler.WithGroup(name), w.dropped, w.intended, w.stopping, w.progress}
 }
 
 func withoutData(a slog.Attr) slog.Attr {
@@ -127,6 +130,7 @@ func (following) Enabled(context.Context, slog.Level) bool { return true }
 func (f following) Handle(ctx context.Context, record slog.Record) error {
 	if f.followed.Load() {
 		f.act(record)
+		f.r.progress.NoteRetry(record)
 		if workflowID, dropped := undocumented.DroppedClaim(record); dropped {
 			defer f.r.returnDropped(workflowID)
 		}

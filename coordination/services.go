@@ -14,6 +14,7 @@ import (
 
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/internal/closures"
+	"github.com/kesita/platform/coordination/internal/errortext"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
@@ -71,8 +72,8 @@ func (r *Runtime) declare(ctx context.Context) (queues []string, err error) {
 	return queues, nil
 }
 
-// declareRole records the schedules that the worker fires, its retention period, and whether it
-// moves earlier work or is kept for it.
+// declareRole records the schedules that the worker fires, its retention period, its settings for
+// failures, and whether it moves earlier work or is kept for it.
 func (r *Runtime) declareRole(ctx context.Context) error {
 	var schedules []string
 	var definitions []journal.ScheduleDefinition
@@ -83,6 +84,10 @@ func (r *Runtime) declareRole(ctx context.Context) error {
 		return err
 	}
 	if err := r.journal.DefineSchedules(ctx, definitions); err != nil {
+		return err
+	}
+	failures, _ := json.Marshal(r.settings.Failures) // numbers and a flag
+	if err := r.journal.DeclareFailureSettings(ctx, failures); err != nil {
 		return err
 	}
 	if r.movesWork() {
@@ -176,7 +181,7 @@ func (r *Runtime) startServices(ctx context.Context, watch monitor.Config, more 
 		loop.New(loop.Spread(r.config.Timing.Scan), loop.Lasting(r.log, "unread messages", r.config.Timing.Blind(), r.reportUnread)),
 		monitor.NewQueues(watch),
 		monitor.NewStuckWork(watch),
-		duringDrain{monitor.NewSlowSteps(watch, r.host.Steps, r.journal.NoteSlowSteps)},
+		duringDrain{monitor.NewSlowSteps(watch, r.slowSteps, r.journal.NoteSlowSteps)},
 		monitor.NewHungWorkflows(watch),
 		duringDrain{loop.New(loop.Every(r.config.Timing.Summary), r.summarise)},
 	}
@@ -184,6 +189,24 @@ func (r *Runtime) startServices(ctx context.Context, watch monitor.Config, more 
 	r.services.Start(ctx)
 	r.peers.Start(ctx)
 	r.handovers.Start(ctx)
+}
+
+// slowSteps describes the slow steps of package workflow, and the steps that the SDK has been retrying for as long.
+func (r *Runtime) slowSteps(atLeast time.Duration) []journal.StepReport {
+	steps := r.host.Steps(atLeast)
+	for id, retry := range r.progress.Retries() {
+		if age, pause := time.Since(retry.Began), time.Until(retry.Next); age >= atLeast {
+			report := journal.StepReport{
+				WorkflowID: id, Step: errortext.Storable(retry.Step), AgeMS: age.Milliseconds(), Try: retry.Try, Pausing: pause > 0,
+				Fault: errortext.Withheld, Error: errortext.Storable(retry.Error), NextMS: pause.Milliseconds(),
+			}
+			if !report.Pausing {
+				report.Try++
+			}
+			steps = append(steps, report)
+		}
+	}
+	return steps
 }
 
 // polled passes on what else the poll of the peers has read.

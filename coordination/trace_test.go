@@ -139,12 +139,12 @@ func TestTrace_CoversRetriesWaitsTransactionsAndContinueWithoutRepeatingAReplaye
 	require.NoError(t, a.client.Send(t.Context(), a.api, "a", "go", ""))
 
 	require.ElementsMatch(t, append(spans.Under("request > submit order > begin order",
-		"begin charge > failed try!", "begin charge > call bank", "begin charge > step", "sleep", "receive go", "continue",
-		"begin book > step", "begin mail > begin reserve > step", "begin mail > run mail", "step", "run order",
+		"begin charge > failed try!", "begin charge > call bank", "begin charge > step charge", "sleep", "receive go", "continue",
+		"begin book > step book", "begin mail > begin reserve > step reserve", "begin mail > run mail", "step of the SDK", "run order",
 	), "repeated request > submit order"), a.paths(t, 2))
 	require.WithinRange(t, waiting.Add(100*time.Millisecond), a.named(t, "receive go").StartTime(), a.named(t, "receive go").EndTime())
 	require.NotContains(t, a.named(t, "failed try").Status().Description, "4111")
-	require.True(t, slices.ContainsFunc(a.Ended(), func(s sdk.ReadOnlySpan) bool { return s.Name() == "step" && len(s.Events()) == 1 }), "the event is on the step")
+	require.True(t, slices.ContainsFunc(a.Ended(), func(s sdk.ReadOnlySpan) bool { return s.Name() == "step charge" && len(s.Events()) == 1 }), "the event is on the step")
 }
 
 func TestTrace_ASleepThatIsOverOnceItIsRecordedHasASpan(t *testing.T) {
@@ -225,7 +225,7 @@ func TestTrace_FollowsAPlainWorkflowThroughItsQueueWaitsAndChildren(t *testing.T
 	require.NoError(t, dbos.Send(a.sdk, "a", "", "go"))
 	require.ElementsMatch(t, []string{
 		"request > begin order > DBOS.getResult!", "request > begin order > DBOS.getResult!", "request > begin order > DBOS.recv", "request > begin order > run order",
-		"request > begin pack > step!", "request > begin pack > run pack!", "request > begin pack > step!",
+		"request > begin pack > step wrap!", "request > begin pack > run pack!", "request > begin pack > step wrap!",
 	}, a.paths(t, 2))
 	require.Equal(t, `{"own": 1}`, a.o.Text(t, `select attributes::text from dbos.workflow_status where attributes ? 'own'`))
 }

@@ -138,6 +138,7 @@ func recoveryLines() []Line {
 		{Recovery, WithoutID, slog.LevelError, "a workflow has an empty ID; no scan moves it"},
 		{Recovery, QueueBlocked, slog.LevelWarn, "lost workers fill a queue, or a session locks its work"},
 		{Recovery, QueueBacklog, slog.LevelWarn, "work has waited in its queue for more than 15 minutes"},
+		{Recovery, WorkflowsFailing, slog.LevelError, "too many workflows of one name have failed or are retrying"},
 		{RecoveryWarning, LastChance, slog.LevelWarn, "one more lost worker quarantines this workflow"},
 		{RecoveryExhausted, AttemptsExhausted, slog.LevelError, "a workflow lost its last attempt and is quarantined"},
 		{RecoveryExhausted, ClaimCeiling, slog.LevelError, "a workflow was claimed a hundred times and is quarantined"},

@@ -111,6 +111,7 @@ const (
 	TakeoverOverdue   Reason = "takeover_overdue"
 	QueueBlocked      Reason = "queue_blocked"
 	QueueBacklog      Reason = "queue_backlog"
+	WorkflowsFailing  Reason = "workflows_failing"
 	WithoutID         Reason = "workflow_without_id"
 	UnknownWorkflow   Reason = "unknown_workflow"
 	OutcomeLost       Reason = "outcome_lost"

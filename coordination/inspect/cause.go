@@ -31,8 +31,10 @@ const (
 	CauseRateLimited Cause = "rate_limited"
 	// CauseDelayed means that it was submitted with a delay that has not passed yet.
 	CauseDelayed Cause = "delayed"
-	// CauseSleeping means that it is in a durable sleep, or pauses between two tries of a step.
+	// CauseSleeping means that it is in a durable sleep.
 	CauseSleeping Cause = "sleeping"
+	// CauseRetrying means that a step has failed and is tried again.
+	CauseRetrying Cause = "retrying"
 	// CauseWaitingForMessage means that it is waiting for a message.
 	CauseWaitingForMessage Cause = "waiting_for_message"
 	// CauseWaitingForEvent means that it is waiting for an event of another workflow.
@@ -80,7 +82,7 @@ func Causes() []Cause {
 	return []Cause{
 		CauseNoWorker, CauseRunning, CauseBlocked, CauseQueuePaused,
 		CauseDue, CauseWaitingForCapacity, CauseRateLimited, CauseDelayed,
-		CauseSleeping, CauseWaitingForMessage, CauseWaitingForEvent, CauseWaitingForChild,
+		CauseSleeping, CauseRetrying, CauseWaitingForMessage, CauseWaitingForEvent, CauseWaitingForChild,
 		CauseVersionNotRunning, CauseOwnerNotRegistered, CauseTakeoverDue,
 		CauseOwnerFrozen, CauseHeldSuspect, CauseParked, CauseQuarantined, CauseCancelled, CauseFailed, CauseFinished, CauseStray, CauseQueueNotRegistered, CauseQueueNotServed, CauseWithoutID, CauseNotFound,
 	}
@@ -158,6 +160,17 @@ func quarantined(s *journal.Situation) diagnosis {
 	}
 	if s.Peers.Live == 0 {
 		settled += "; no worker of version " + cmp.Or(w.Version, w.LatestVersion) + " is alive to run it after a retry"
+	}
+	if p := s.Panic; p != nil {
+		where := "its own code"
+		if p.Step != "" {
+			where = "step " + p.Step
+		}
+		return diagnosis{
+			cause: CauseQuarantined, why: "it panicked in " + where + " and has no attempt left (" + p.Fault + "); " + settled,
+			remedy:  "the log line workflow_panicked has the stack; deploy a fix or roll back, then retry all workflows with this panic:",
+			command: Command("kesita workflows retry --yes --like", s.ID),
+		}
 	}
 	lost := fmt.Sprintf("it lost %d workers and has no attempt left", w.Attempts)
 	if t := s.Takeovers; len(t) > 0 && t[0].Cause == "stray" {

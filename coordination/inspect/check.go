@@ -52,6 +52,9 @@ const (
 	BlockedStep Check = "blocked_step"
 	// PausedQueue checks that no queue is paused.
 	PausedQueue Check = "paused_queue"
+	// WorkflowsFailing checks that the failed and retrying workflows of each name stay below the
+	// thresholds of the alert workflows_failing.
+	WorkflowsFailing Check = "workflows_failing"
 	// FailedWorkflows checks that every workflow that failed within timing.RecentFailure has been
 	// retried.
 	FailedWorkflows Check = "failed_workflows"
@@ -117,6 +120,7 @@ func checks() []check {
 		{UnservedQueue, true, "every queue with work is served", "start a worker that serves queue {}; if one is running, run kesita explain on the queue's oldest workflow"},
 		{BlockedStep, true, "no step has been waiting long for a lock", "kesita explain {argument}"},
 		{PausedQueue, true, "no queue is paused", "kesita queues resume {argument}"},
+		{WorkflowsFailing, true, "no workflows keep failing or retrying", "find the cause with kesita workflows failures and kesita workflows --state retrying; see docs/runbooks/workflows_failing.md"},
 		{FailedWorkflows, true, "no workflow has failed in the last day", "kesita explain {argument}"},
 		{Quarantined, true, "no quarantined work", "fix the cause, then: kesita quarantine retry {argument} --yes"},
 		{Unsettled, true, "no unsettled work", "check the workers' log for workflow_recovery_settlement of {}"},

@@ -31,7 +31,7 @@ const (
 	// Warning means that somebody should investigate. The work is safe, and continues by itself
 	// where it can.
 	Warning Severity = "warning"
-	// Error means that the fence has a hole, or that work is stuck until somebody acts.
+	// Error means that the fence has a hole, or that work is stuck or keeps failing until somebody acts.
 	Error Severity = "error"
 )
 

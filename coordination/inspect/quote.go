@@ -49,4 +49,9 @@ func escape(text string) string {
 
 // Command returns a command line that consists of words and an untrusted argument, which is quoted
 // for a shell.
-func Command(words, argument string) string { return words + " " + quote(argument) }
+func Command(words, argument string) string {
+	if value, dashed := strings.CutPrefix(quote(argument), "-- "); dashed && strings.HasSuffix(words, " --like") {
+		return words + "=" + value // the value of a flag cannot follow "--"
+	}
+	return words + " " + quote(argument)
+}

@@ -6,13 +6,18 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kesita/platform/coordination/internal/errortext"
 	"github.com/kesita/platform/coordination/journal"
 )
 
 // running diagnoses a workflow whose owner is alive.
 func running(s *journal.Situation) diagnosis {
 	if s.Running != nil {
-		return inStep(s.Running, s.Workflow.Now)
+		a := inStep(s.Running, s.Workflow.Now)
+		if a.cause == CauseRetrying && s.Retrying != nil {
+			a.until = s.Retrying.NextAt
+		}
+		return a
 	}
 	if s.SDKWait != nil {
 		return inSDKWait(s.SDKWait)
@@ -56,8 +61,8 @@ func inStep(step *journal.SlowStep, now time.Time) diagnosis {
 		a.why += " failed and the next one is waiting to start"
 	}
 	if step.Fault != "" {
-		a.why += "; last fault: " + step.Fault
-		a.remedy = retriedUntil
+		a.why += "; last fault: " + lastFault(step)
+		a.cause, a.remedy = CauseRetrying, retriedUntil
 	}
 	if step.CalledAt != nil {
 		a.why += fmt.Sprintf("; its call to %s has had no answer for %s", step.Host, now.Sub(*step.CalledAt).Round(time.Second))
@@ -68,6 +73,11 @@ func inStep(step *journal.SlowStep, now time.Time) diagnosis {
 		a.cause, a.remedy, a.command = CauseBlocked, endSession, terminate(*step.Blocker)
 	}
 	return a
+}
+
+// lastFault describes a step's last error without referring to the explanation that it is a part of.
+func lastFault(step *journal.SlowStep) string {
+	return strings.Replace(step.Fault, errortext.Withheld, errortext.Own, 1)
 }
 
 const retriedUntil = "fix that fault; the step is retried until its tries or its budget are used up"
@@ -86,7 +96,7 @@ func failed(s *journal.Situation) diagnosis {
 	if s.Failure.Step != "" {
 		a.why += " in step " + s.Failure.Step
 	}
-	a.why += ": " + cmp.Or(s.Failure.Fault, "an error of the service, which kesita explain shows")
+	a.why += ": " + cmp.Or(s.Failure.Fault, errortext.Withheld)
 	if fork := s.Workflow.Fork; fork != "" {
 		a.remedy, a.command = "it has been forked, so a retry would do its work twice; see the fork:", "kesita explain "+quote(fork)
 		return a

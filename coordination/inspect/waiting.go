@@ -70,7 +70,7 @@ func delayed(s *journal.Situation) diagnosis {
 		a.remedy, a.command = "it continues when that child ends:", "kesita explain "+quote(awaited.Subject)
 	case s.Running != nil:
 		step := s.Running
-		a.cause, a.why = CauseSleeping, fmt.Sprintf("step %s pauses after try %d, and occupies no slot of its queue; last fault: %s", step.Step, step.Try, step.Fault)
+		a.cause, a.why = CauseRetrying, fmt.Sprintf("step %s pauses after try %d, and occupies no slot of its queue; last fault: %s", step.Step, step.Try, lastFault(step))
 		a.remedy = retriedUntil
 	case len(s.Checkpoints) > 0:
 		a.cause, a.why = CauseSleeping, "it sleeps, and occupies no slot of its queue"

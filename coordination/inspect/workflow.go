@@ -60,6 +60,8 @@ type Explanation struct {
 	// Running is the current step, if it is slow. Failure says why the workflow failed.
 	Running *journal.SlowStep `json:"running,omitempty"`
 	Failure *journal.Failure  `json:"failure,omitempty"`
+	// Retrying is nil unless a step has failed and is tried again.
+	Retrying *journal.RetryingStep `json:"retrying,omitempty"`
 	// Holders are the executors that occupy the slots of the workflow's queue.
 	Holders []journal.Holder `json:"holders,omitempty"`
 	// Takeovers are the workflow's latest moves, newest first.
@@ -89,6 +91,10 @@ func Workflow(ctx context.Context, db journal.Beginner, workflowID string) (Expl
 		if situation, err = journal.Explain(ctx, tx, workflowID); err != nil || situation == nil {
 			return err
 		}
+		if situation.Retrying != nil {
+			situation.Retrying.Error = situation.RecordedError
+			return nil
+		}
 		errorText, err = journal.ErrorText(ctx, tx, situation.RecordedError, workflow.ErrorText)
 		return err
 	})
@@ -115,7 +121,7 @@ func explain(workflowID string, s *journal.Situation) Explanation {
 	e := Explanation{
 		WorkflowID: workflowID, Name: w.Name, Application: w.Application, Version: w.Version, State: s.State,
 		Queue: cmp.Or(w.HomeQueue, w.Queue), Partition: w.Partition, Priority: w.Priority, ParentID: w.ParentID,
-		ForkedFrom: w.ForkedFrom, Fork: w.Fork,
+		ForkedFrom: w.ForkedFrom, Fork: w.Fork, Retrying: s.Retrying,
 		ExecutorID: w.ExecutorID, Lease: leaseOf(s), Attempts: w.Attempts, MaxAttempts: journal.MaxAttempts, TakenBack: w.Refunds,
 		Checkpoints: len(s.Checkpoints), Steps: []Step{}, SubmittedAt: &w.SubmittedAt, ClaimedAt: w.ClaimedAt,
 		FinishedAt: w.FinishedAt, Deadline: w.Deadline, Now: w.Now, Holders: s.Holders, Takeovers: s.Takeovers, Failure: s.Failure,

@@ -38,14 +38,18 @@ type Situation struct {
 	// Running is nil unless the workflow is in a slow step, or pauses between two tries. Failure is nil unless it has failed.
 	Running *SlowStep
 	Failure *Failure
+	// Retrying is nil unless a step has failed and is tried again.
+	Retrying *RetryingStep
+	// Panic is nil unless the workflow is quarantined for panics that its workers caught.
+	Panic *Failure
 	// Awaited is zero unless the workflow waits for a message, an event or a child.
 	Awaited Awaited
 	// SDKWait is nil unless the workflow is claimed and seems to be waiting inside an SDK call.
 	SDKWait *SDKWait
 	// Unread is zero unless the workflow has ended with unread messages.
 	Unread Unread
-	// RecordedError is the workflow's error as the SDK encoded it. It is empty if the login may not
-	// read it.
+	// RecordedError is the workflow's error as the SDK encoded it, or the last error of its retrying
+	// step. It is empty if the login may not read it.
 	RecordedError string
 }
 

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -51,6 +52,8 @@ type Entry struct {
 	Attempts    int64      `json:"attempts"`
 	SubmittedAt time.Time  `json:"submitted_at"`
 	FinishedAt  *time.Time `json:"finished_at"`
+	// Retrying is nil unless a step has failed and is tried again.
+	Retrying *RetryingStep `json:"retrying,omitempty" db:"-"`
 }
 
 // Key is a pagination cursor: a position in the order of workflows, valid for any database. It
@@ -99,6 +102,11 @@ func List(ctx context.Context, db Connection, f Filter, after Key, limit int) (P
 	if err != nil {
 		return Page{}, err
 	}
+	if f.State == Retrying {
+		if err := selectRetrying(ctx, db, args); err != nil {
+			return Page{}, err
+		}
+	}
 	limit = min(max(limit, 1), math.MaxInt-1) // one extra row shows whether a next page exists
 	args["limit"] = limit + 1
 	found, err := rows[struct {
@@ -124,7 +132,22 @@ func List(ctx context.Context, db Connection, f Filter, after Key, limit int) (P
 			page.Next = w.Key()
 		}
 	}
-	return page, nil
+	return page, addRetries(ctx, db, page.Workflows)
+}
+
+// selectRetrying confines the arguments of a list to the workflows that are retrying.
+func selectRetrying(ctx context.Context, db Connection, args pgx.NamedArgs) error {
+	var ids []string
+	if err := scanIfCallable(ctx, db, "retrying_steps", "ids", &ids); err != nil {
+		return fmt.Errorf("list retrying workflows: %w", err)
+	} else if ids == nil {
+		return ErrOldSchema
+	}
+	if args["source"] == "one" {
+		ids = slices.DeleteFunc(ids, func(id string) bool { return id != args["id"] })
+	}
+	args["source"], args["retrying"], args["statuses"] = "retrying", ids, []string{}
+	return nil
 }
 
 func (f Filter) arguments(after Key, nowMS int64) (pgx.NamedArgs, error) {
@@ -139,9 +162,11 @@ func (f Filter) arguments(after Key, nowMS int64) (pgx.NamedArgs, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrFilter, err)
 	}
-	source := map[State]string{"": "all", Succeeded: "all", Waiting: "waiting", Claimed: "claimed", Failed: "ended", Cancelled: "ended", Quarantined: "ended"}[f.State]
+	source := map[State]string{
+		"": "all", Retrying: "retrying", Succeeded: "all", Waiting: "waiting", Claimed: "claimed", Failed: "ended", Cancelled: "ended", Quarantined: "ended",
+	}[f.State]
 	if source == "" {
-		return nil, fmt.Errorf("%w: the states are %v", ErrFilter, States())
+		return nil, fmt.Errorf("%w: the states are %v", ErrFilter, append(States(), Retrying))
 	}
 	id, prefix := strings.CutSuffix(f.ID, "*")
 	if id != "" && !prefix {
@@ -156,7 +181,7 @@ func (f Filter) arguments(after Key, nowMS int64) (pgx.NamedArgs, error) {
 	}
 	return pgx.NamedArgs{
 		"source": source, "statuses": f.State.statuses(), "queue": f.Queue, "name": f.Name, "id": id,
-		"from_ms": from, "to_ms": to, "after_ms": afterMS, "after_id": afterID, "window": ListWindow,
+		"from_ms": from, "to_ms": to, "after_ms": afterMS, "after_id": afterID, "window": ListWindow, "retrying": []string{},
 	}, nil
 }
 

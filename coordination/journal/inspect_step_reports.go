@@ -40,6 +40,9 @@ type StepReport struct {
 	CallMS     int64  `json:"call_ms"`
 	// Sessions are the process IDs of the database sessions that this step was the last to use.
 	Sessions []uint32 `json:"sessions"`
+	// Error is the text of the last failed try, which may contain user data. NextMS is the rest of the pause.
+	Error  string `json:"error,omitempty"`
+	NextMS int64  `json:"next_ms"`
 }
 
 // NoteSlowSteps replaces this executor's previous report of slow steps.
@@ -71,6 +74,12 @@ type Awaited struct{ Kind, Subject, Topic string }
 
 // readStep reads the step that the workflow is running, is waiting in, or failed in.
 func (s *Situation) readStep(ctx context.Context, db Connection) error {
+	if s.State == Quarantined {
+		return s.readPanic(ctx, db)
+	}
+	if err := s.readRetry(ctx, db); err != nil {
+		return err
+	}
 	if s.State == Claimed {
 		return s.readRunning(ctx, db, "slow_step")
 	}

@@ -47,6 +47,11 @@ type Bounds struct {
 // Symptoms runs the query with this name from sql/inspect_symptom_queries.sql. Call it inside Look,
 // so that its cost depends only on the amount of unfinished work.
 func Symptoms(ctx context.Context, db Connection, name string, b Bounds) ([]Symptom, error) {
+	if name == "workflows_failing" { // a command may be newer than the schema
+		if installed, err := mayCall(ctx, db, "failing_workflows"); !installed {
+			return nil, err
+		}
+	}
 	list, err := rows[Symptom](ctx, db, symptomQueries.Get(name), pgx.NamedArgs{
 		"overdue": b.Overdue, "stuck_ms": b.Stuck.Milliseconds(), "unsettled_ms": b.Unsettled.Milliseconds(),
 		"stall_ms": b.Stall.Milliseconds(), "limit": b.Limit, "max_attempts": MaxAttempts,

@@ -36,6 +36,8 @@ type Vitals struct {
 	// Takeovers counts the takeovers of the last hour by cause.
 	Takeovers []TakeoverCount
 	Failures  []FailureCount
+	// Retries group the 10,000 retrying workflows that paused last. The largest group comes first.
+	Retries []RetryGroup
 	// UnmovedSince is the time of the last claim or checkpoint of the running workflow that has
 	// gone longest without one. It is nil if no workflow is running.
 	UnmovedSince *time.Time
@@ -128,6 +130,9 @@ func ReadVitals(ctx context.Context, db Connection) (v Vitals, err error) {
 	}
 	if v.Failures, err = Failures(ctx, db); err != nil {
 		return Vitals{}, err
+	}
+	if v.Retries, err = rowsIfCallable[RetryGroup](ctx, db, "retrying_steps", "groups"); err != nil {
+		return Vitals{}, fmt.Errorf("count retrying workflows: %w", err)
 	}
 	if v.Retention, err = ReadRetentionLag(ctx, db, profile); err != nil {
 		return Vitals{}, err

@@ -117,6 +117,6 @@ func Source() []string {
 		beforeUpgradeSQL, catalogSQL, clientSQL, sdkWorkflowsSQL, checkpointSQL, waitSQL, childrenSQL, sdkCallsSQL, replaySQL, mergedSQL, declarationSQL, versionSQL, scheduleSQL,
 		queuesSQL, wakeSQL, waitingClaimsSQL, verdictSQL, takeoverSQL, earlySQL, misfitsSQL, setAsideSQL, straysSQL, quarantineSQL, recordsSQL, retentionSQL,
 		executorsSQL, cancelSQL, retrySQL, prioritySQL, pauseSQL, handoverSQL, rejoinSQL, stopSQL, moveSQL, stepReportsSQL, serviceSQL,
-		reasonsSQL, multixactsSQL, forkSQL, unreadSQL, replaceSQL, admissionSQL, neededSQL, upgradeSQL,
+		reasonsSQL, failingSQL, multixactsSQL, forkSQL, unreadSQL, replaceSQL, admissionSQL, neededSQL, upgradeSQL,
 	}
 }

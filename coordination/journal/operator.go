@@ -200,7 +200,8 @@ func (o Operator) UnfinishedBelow(ctx context.Context, workflowIDs []string) (de
 
 // RetryFailed restarts those of the given workflows that have failed at their failed step, and
 // returns their IDs. It skips a workflow whose deadline has passed, and cancels one whose
-// cancellation was requested after it failed; see RetryObstacles and RetryDoubts.
+// cancellation was requested after it failed; see RetryObstacles and RetryDoubts. It also retries those
+// that are quarantined for panics that their workers caught; see KeptInQuarantine.
 func (o Operator) RetryFailed(ctx context.Context, workflowIDs []string) (retried []string, err error) {
 	if err := checkIDs(workflowIDs...); err != nil {
 		return nil, err

@@ -101,6 +101,8 @@ type Tries struct {
 	Backoff, Spent time.Duration
 	// Fault describes the error of the last try, without user data.
 	Fault string
+	// Error is its text, which may contain user data. It is stored apart, and is not read back.
+	Error string `json:",omitempty"`
 }
 
 // Answer is the result of a wait: a message, an event, or the result of a workflow.

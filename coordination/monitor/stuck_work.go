@@ -14,9 +14,9 @@ import (
 const stuckLimit = 10
 
 // StuckWork checks every Timing.Summary for work that no worker can continue, or that has waited
-// for timing.LongWait, and for a server that is running out of multixact members. It logs only what
-// two consecutive checks have found, because a single check may coincide with a deployment or a
-// takeover. It changes nothing.
+// for timing.LongWait, for workflows that keep failing, and for a server that is running out of
+// multixact members. It logs only what two consecutive checks have found, because a single check may
+// coincide with a deployment or a takeover. It changes nothing.
 type StuckWork struct {
 	*loop.Loop
 	config Config
@@ -56,6 +56,7 @@ func stuckKinds() []stuckKind {
 		{query: "empty_workflow_id", reason: event.WithoutID, field: "workflow_id"},
 		{query: "blocked_queue", reason: event.QueueBlocked, field: "queue", heals: true},
 		{query: "long_wait", reason: event.QueueBacklog, field: "queue", heals: true, repeat: true},
+		{query: "workflows_failing", reason: event.WorkflowsFailing, field: "workflow_name", repeat: true},
 	}
 }
 

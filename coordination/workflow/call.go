@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/kesita/platform/coordination/event"
+	"github.com/kesita/platform/coordination/internal/errortext"
 	"github.com/kesita/platform/coordination/pgerr"
 )
 
@@ -30,6 +31,8 @@ type calls struct {
 	status int
 	// notBefore is the latest time that a Retry-After header has asked for in this try.
 	notBefore time.Time
+	// askedToWait is set if the last response had a valid Retry-After header.
+	askedToWait bool
 	// open holds the unanswered requests. sessions holds the process IDs of the database sessions
 	// whose most recent user was this step.
 	open     map[*openCall]bool
@@ -39,6 +42,9 @@ type calls struct {
 	tries   int
 	pausing bool
 	fault   string
+	// errorText is the text of that error, which must not be logged. nextTry is when the pause ends.
+	errorText string
+	nextTry   time.Time
 }
 
 type openCall struct {
@@ -62,7 +68,7 @@ func Calling(ctx context.Context, host string) (answered func(status int)) {
 		c.open = map[*openCall]bool{}
 	}
 	open := &openCall{host, time.Now()}
-	c.host, c.status, c.open[open] = host, 0, true
+	c.host, c.status, c.askedToWait, c.open[open] = host, 0, false, true
 	return func(status int) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -86,29 +92,31 @@ func ObeyRetryAfter(ctx context.Context, response *http.Response) {
 	if r := runOf(ctx); r.rehearsal != nil {
 		now = r.now()
 	}
-	asked := time.Now().Add(retryAfter(response.Header, now))
+	wait, valid := retryAfter(response.Header, now)
+	asked := time.Now().Add(wait)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.askedToWait = valid
 	if asked.After(c.notBefore) {
 		c.notBefore = asked
 	}
 }
 
-// retryAfter returns the pause that a response asks for, or 0. A date is compared with the sender's own clock, if that is known.
-func retryAfter(header http.Header, now time.Time) time.Duration {
+// retryAfter returns the pause that a response asks for, if it does. A date is compared with the sender's own clock, if that is known.
+func retryAfter(header http.Header, now time.Time) (wait time.Duration, valid bool) {
 	value := header.Get("Retry-After")
 	if seconds, err := strconv.ParseUint(value, 10, 32); err == nil || errors.Is(err, strconv.ErrRange) {
-		return time.Duration(seconds) * time.Second
+		return time.Duration(seconds) * time.Second, true
 	}
 	date, err := http.ParseTime(value)
 	if err != nil {
-		return 0
+		return 0, false
 	}
 	if sent, err := http.ParseTime(header.Get("Date")); err == nil {
 		now = sent
 	}
 	seconds := min(max(date.Unix()-now.Unix(), 0), math.MaxUint32)
-	return time.Duration(seconds) * time.Second
+	return time.Duration(seconds) * time.Second, true
 }
 
 // askedPause returns what is left of the pause that the try's responses have asked for, rounded up to seconds.
@@ -123,6 +131,7 @@ func (c *calls) begin() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.host, c.status, c.pausing, c.notBefore = "", 0, false, time.Time{}
+	c.askedToWait = false
 	c.tries++
 }
 
@@ -131,6 +140,13 @@ func (c *calls) last() (host string, status int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.host, c.status
+}
+
+// throttled reports whether the other system has asked this try to come back later.
+func (c *calls) throttled() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.status == http.StatusTooManyRequests || c.askedToWait
 }
 
 // retryable reports whether a step that failed with err may succeed if it runs again.
@@ -178,7 +194,7 @@ func (c *calls) describe(err error) string {
 	return ownError
 }
 
-const ownError = "an error of the service, which kesita explain shows"
+const ownError = errortext.Withheld
 
 func lastCall(host string, status int) string {
 	if status == 0 {

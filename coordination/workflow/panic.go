@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/kesita/platform/coordination/event"
+	"github.com/kesita/platform/coordination/internal/errortext"
+	"github.com/kesita/platform/coordination/internal/runfence"
 )
 
 // stackDepth is how many functions of a panic's stack are logged.
@@ -24,7 +26,7 @@ func catch[R any](ctx context.Context, h *Host, attrs []slog.Attr, fn func() (R,
 		if value := recover(); value != nil {
 			functions := stack()
 			if err = sdkCallThatPanicked(runOf(ctx), functions); err == nil {
-				err = h.endAtPanic(ctx, append(slices.Clone(attrs), slog.String("panic", describe(value)), slog.Any("stack", functions)))
+				err = h.endAtPanic(ctx, panicFailure(attrs, value, functions), append(slices.Clone(attrs), slog.String("panic", describe(value)), slog.Any("stack", functions)))
 			}
 		}
 	}()
@@ -33,14 +35,14 @@ func catch[R any](ctx context.Context, h *Host, attrs []slog.Attr, fn func() (R,
 
 // endAtPanic ends the run of ctx, with any transaction that the panic has left open. A run that had
 // ended before keeps its reason, because its workflow may have another claim by now.
-func (h *Host) endAtPanic(ctx context.Context, attrs []slog.Attr) error {
+func (h *Host) endAtPanic(ctx context.Context, cause *Failure, attrs []slog.Attr) error {
 	if h.config.Panicked == nil {
 		return h.endProcess(ctx, event.Panicked, nil, attrs...)
 	}
 	h.config.Log.Warn(ctx, event.Workflow, event.Panicked, attrs...)
 	r := runOf(ctx)
 	if r.aborted() == nil {
-		r.panicked.Store(true)
+		r.panicked.Store(cause)
 		_ = r.abortOn(errPanicked)
 	}
 	if r.fence != nil {
@@ -52,9 +54,43 @@ func (h *Host) endAtPanic(ctx context.Context, attrs []slog.Attr) error {
 // payForPanic takes an attempt from the workflow if its run has panicked, so one that always panics
 // ends in quarantine. If that fails, recovery.Claims does it later.
 func (r *run) payForPanic() {
-	if r.panicked.Load() && r.host.config.Panicked(r.sdk, r.WorkflowID) {
+	cause := r.panicked.Load()
+	if cause == nil {
+		return
+	}
+	r.notePanic(cause)
+	if r.host.config.Panicked(r.sdk, r.WorkflowID) {
 		_ = r.abortOn(errReplaced) // the next claim owes nothing for this run
 	}
+}
+
+// notePanic records a panic for the operator's commands. If that fails for each of its panics, the
+// workflow is protected in quarantine like one that has crashed its workers.
+func (r *run) notePanic(cause *Failure) {
+	config := r.host.config
+	if config.Failed == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(runfence.Detach(context.WithoutCancel(r.sdk)), config.Timing.Statement)
+	defer cancel()
+	if err := config.Failed(ctx, r.WorkflowID, -1, cause.Step, cause.Fault); err != nil {
+		config.Log.Warn(ctx, event.Coordination, event.ObservationFailed, event.Fault(err))
+	}
+}
+
+// panicFailure describes a panic with a part of what is logged about it. The SQL function
+// has_only_panicked recognises the beginning of the fault.
+func panicFailure(attrs []slog.Attr, value any, functions []string) *Failure {
+	f := &Failure{Fault: "panic: " + errortext.Storable(describe(value))}
+	if len(functions) > 0 {
+		f.Fault += ", at " + functions[0]
+	}
+	for _, a := range attrs {
+		if a.Key == "step" {
+			f.Step = a.Value.String()
+		}
+	}
+	return f
 }
 
 // describe returns the message of a runtime error. For any other panic value it returns only the

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"time"
 
 	"github.com/kesita/platform/coordination/journal"
@@ -22,7 +23,7 @@ func (s *step) pause(ctx, limited context.Context, last error) error {
 	if r.rehearsal != nil || s.away { // an outage must not count against the budget of the next run
 		spent = s.tried.Spent
 	}
-	due, left := r.now().Add(d), s.budget-spent
+	now, left := r.now(), s.budget-spent
 	if r.rehearsal != nil {
 		*r.rehearsal.Clock = r.rehearsal.Clock.Add(min(d, left))
 		s.tried.Spent += d
@@ -30,17 +31,28 @@ func (s *step) pause(ctx, limited context.Context, last error) error {
 	// A run that has called the SDK may have a parallel step, which the end of the run would cut off.
 	_, ofCheckpoint := errors.AsType[checkpointError](last)
 	leaves := d > timing.ShortSleep && !r.calledSDK() && !ofCheckpoint && pgerr.Of(last) != pgerr.Outage
+	if r.rehearsal == nil && pgerr.Of(last) != pgerr.Outage {
+		d = spread(d, min(s.host.config.Timing.StepRetryOthers, left-d))
+	}
+	due := now.Add(d)
+	s.calls.pausesUntil(due)
 	switch {
 	case d >= left && (leaves || r.rehearsal != nil):
 		return s.timeoutError(ctx, limited, fmt.Errorf("the next try would be due in %s: %w", d, last))
 	case leaves:
 		report := s.report(0)
-		s.tried.Begun, s.tried.Fault, s.tried.Spent = report.Try, report.Fault, spent+d
+		s.tried.Begun, s.tried.Fault, s.tried.Error, s.tried.Spent = report.Try, report.Fault, report.Error, spent+d
 		return s.leave(r, due)
 	case r.rehearsal == nil && r.pauseUnlessDraining(limited, d) != nil:
 		return s.timeoutError(ctx, limited, last)
 	}
 	return nil
+}
+
+// spread lengthens a pause at random, so that steps which failed together do not come back together.
+// It adds less than half of the pause, and less than half of room.
+func spread(d, room time.Duration) time.Duration {
+	return d + rand.N(max(min(d, room)/2, 1))
 }
 
 // leave suspends the workflow until the step's next try is due. It returns only if that fails.

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/kesita/platform/coordination/event"
+	"github.com/kesita/platform/coordination/internal/errortext"
 	"github.com/kesita/platform/coordination/internal/runfence"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/pgerr"
@@ -53,7 +54,7 @@ func (s *step) report(age time.Duration) journal.StepReport {
 	defer c.mu.Unlock()
 	r := journal.StepReport{
 		WorkflowID: s.workflowID, Step: s.name, AgeMS: age.Milliseconds(), Try: max(c.tries, 1), Pausing: c.pausing, Fault: c.fault,
-		Sessions: slices.Collect(maps.Keys(c.sessions)),
+		Sessions: slices.Collect(maps.Keys(c.sessions)), Error: c.errorText, NextMS: max(time.Until(c.nextTry), 0).Milliseconds(),
 	}
 	for open := range c.open {
 		if waited := time.Since(open.since).Milliseconds(); waited >= r.CallMS {
@@ -65,10 +66,17 @@ func (s *step) report(age time.Duration) journal.StepReport {
 
 // failed records that a try has failed and that another will follow.
 func (c *calls) failed(err error) {
-	fault := c.withoutData(err)
+	fault, text := c.withoutData(err), errortext.Storable(bounded(err).Error())
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.fault, c.pausing = fault, true
+	c.fault, c.errorText, c.pausing = fault, text, true
+}
+
+// pausesUntil records when the next try is due.
+func (c *calls) pausesUntil(due time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.nextTry = due
 }
 
 // Using is how a runtime's pools record that conn is now used by the step of ctx, or by no step, and applications do not need it. The

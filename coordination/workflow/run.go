@@ -54,7 +54,7 @@ type run struct {
 	fence      *runfence.Run
 	fenceEnded chan struct{}
 	// panicked is set if a panic has ended the run.
-	panicked atomic.Bool
+	panicked atomic.Pointer[Failure]
 
 	// The remaining fields are used only by the workflow's goroutine.
 	sdk   Context

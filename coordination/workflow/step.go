@@ -34,12 +34,15 @@ func Budget(d time.Duration) StepOption { return func(s *step) { s.budget = d } 
 func Settle() StepOption { return func(s *step) { s.budget = s.host.config.Timing.StepSettle } }
 
 // Tries limits how often a step runs when it keeps failing with a retryable error; see [RunStep].
-// The default is 12, whose pauses add up to about four minutes. 0 and 1 both mean a single try.
+// The default is 12, whose pauses add up to four to six minutes. 0 and 1 both mean a single try.
 // Retries after a deadlock, a conflict or an outage of the database do not count, and neither does
 // running again after a takeover.
 //
+// Without this option, a try that is answered with 429 or with a Retry-After header does not count
+// either, and only the [Budget] limits how many of those there are.
+//
 // With a negative number, the step fails without running, and its error matches [ErrRequest].
-func Tries(n int) StepOption { return func(s *step) { s.tries = n } }
+func Tries(n int) StepOption { return func(s *step) { s.tries, s.ownTries = n, true } }
 
 // StopOnCancel ends the step's context when its workflow is cancelled, so that a step which watches
 // its context frees its slot. The context also ends if the workflow is given to another run. Whatever
@@ -68,6 +71,8 @@ type step struct {
 	away bool
 	// refused is set if the last try failed because the worker's login was refused.
 	refused bool
+	// ownTries is set by Tries.
+	ownTries bool
 	// stopsOnCancel is set by StopOnCancel.
 	stopsOnCancel bool
 	// tried is the part of the step's state that outlives a run. Its Spent is that of earlier runs,
@@ -142,9 +147,10 @@ func (s *step) configure(hasFunction bool, options []StepOption) error {
 // connection of the worker's own fails too. If the lease is lost, the worker exits, and another
 // worker runs the step.
 //
-// A pause lasts at least as long as the Retry-After header of an error response asks. One of more
-// than a second is a wait, which ends the run and frees its slot; see the package documentation. The
-// exceptions are an outage of the database, and a run that has called the SDK.
+// A pause lasts at least as long as the Retry-After header of an error response asks, and is
+// lengthened at random by up to half. One of more than a second is a wait, which ends the run and
+// frees its slot; see the package documentation. The exceptions are an outage of the database, and a
+// run that has called the SDK.
 //
 // Any other error, or the error of the last try, is recorded and returned as a [*Failure]. A result
 // that cannot be encoded as JSON or exceeds [Limits.StepResult] fails the step in the same way.
@@ -241,6 +247,8 @@ func execute[R any](ctx context.Context, s *step, fn func(context.Context) (R, e
 			s.away = s.away || s.refused || pgerr.Of(err) == pgerr.Outage
 		case !s.calls.retryable(err):
 			return out, err
+		case !s.ownTries && s.calls.throttled():
+			reason, longest = event.StepRetried, timing.StepRetryOthers
 		default:
 			if s.tried.Counted++; s.tried.Counted >= s.tries {
 				return out, fmt.Errorf("tried %d times: %w", s.tried.Counted, err)

@@ -159,6 +159,8 @@ module "service" {
   accepted_doubts    = each.value.accepted_doubts
   adopted            = each.value.adopted
   drain_seconds      = each.value.drain_seconds
+  failure_alert      = each.value.failure_alert
+  show_errors        = each.value.show_errors
   move_workflows     = each.value.move_workflows
   replay_check       = each.value.replay_check
   expose             = each.value.expose

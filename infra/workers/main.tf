@@ -84,6 +84,8 @@ module "service" {
   accepted_doubts       = each.value.accepted_doubts
   adopted               = each.value.adopted
   drain_seconds         = each.value.drain_seconds
+  failure_alert         = each.value.failure_alert
+  show_errors           = each.value.show_errors
   expose                = each.value.expose
   move_workflows        = each.value.move_workflows
   replay_check          = each.value.replay_check

@@ -66,6 +66,8 @@ variable "services" {
       environment_variables = optional(map(string))
     })), {})
     drain_seconds         = optional(number)
+    failure_alert         = optional(object({ percent = optional(number), minimum = optional(number), minutes = optional(number) }))
+    show_errors           = optional(bool)
     replay_check          = optional(bool)
     accept_doubtful       = optional(bool)
     accepted_doubts       = optional(set(string))

@@ -129,12 +129,12 @@ func (s *Span) Step(name string) *Span {
 	if s == nil {
 		return nil
 	}
-	step := open(s.tracer, s.mark, name, "step", trace.SpanKindInternal, append([]attribute.KeyValue{stepKey.String(name)}, s.attrs...)...)
+	step := open(s.tracer, s.mark, name, "step "+name, trace.SpanKindInternal, append([]attribute.KeyValue{stepKey.String(name)}, s.attrs...)...)
 	step.class = s.class
 	return step
 }
 
 // RecordStep adds the span of a step that is known only once it has ended.
 func (s *Span) RecordStep(name string, began time.Time, err error) {
-	s.Record("step", began, err, stepKey.String(name))
+	s.Record("step "+name, began, err, stepKey.String(name))
 }

@@ -38,8 +38,9 @@ type Worker struct {
 	DrainTime, SilenceTime *time.Duration
 	// Earlier marks a worker that is kept only to finish the work of an earlier version. It never makes its version the current one,
 	// and fires no schedule.
-	Earlier bool
-	Replay  Replay
+	Earlier  bool
+	Replay   Replay
+	Failures Failures
 }
 
 // Mode is what a process does in place of becoming a worker.
@@ -77,6 +78,7 @@ func ReadWorker(environ []string) (Worker, []error) {
 		DrainTime:    r.duration(DrainTime),
 		SilenceTime:  r.duration(SilenceTime),
 		Earlier:      r.flag(EarlierVersion),
+		Failures:     r.failures(),
 		Replay: Replay{
 			Mode:             Mode(r.oneOf(ReplayMode, string(Check), string(Gate), string(Move))),
 			AcceptDoubts:     r.doubts(ReplayDoubtful),

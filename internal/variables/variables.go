@@ -17,6 +17,10 @@ const (
 	ReplayDoubtful       = "KESITA_REPLAY_DOUBTFUL"
 	ReplaySummary        = "KESITA_REPLAY_SUMMARY"
 	ReplayVerdict        = "KESITA_REPLAY_VERDICT"
+	FailurePercent       = "KESITA_FAILURE_PERCENT"
+	FailureMinimum       = "KESITA_FAILURE_MINIMUM"
+	FailureMinutes       = "KESITA_FAILURE_MINUTES"
+	ShowErrors           = "KESITA_SHOW_ERRORS"
 	LogFormat            = "KESITA_LOG_FORMAT"
 	Services             = "KESITA_SERVICES"
 	TrustNetwork         = "KESITA_TRUST_NETWORK"
@@ -44,7 +48,9 @@ type Variable struct {
 }
 
 // All returns every variable, in the order of the manual.
-func All() []Variable {
+func All() []Variable { return slices.Concat(general(), ofFailures()) }
+
+func general() []Variable {
 	worker, replay := []Program{ByWorker}, []Program{ByWorker, ByReplay}
 	return []Variable{
 		{

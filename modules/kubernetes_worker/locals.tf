@@ -29,10 +29,14 @@ locals {
   options = {
     KESITA_DRAIN_TIME      = var.drain_seconds == null ? null : "${var.drain_seconds}s"
     KESITA_EARLIER_VERSION = null
+    KESITA_FAILURE_MINIMUM = tostring(var.failure_alert.minimum)
+    KESITA_FAILURE_MINUTES = tostring(var.failure_alert.minutes)
+    KESITA_FAILURE_PERCENT = tostring(var.failure_alert.percent)
     KESITA_INSTALLATION    = local.installation
     KESITA_MOVE_WORKFLOWS  = var.move_workflows ? "true" : null
     KESITA_REPLAY          = null
     KESITA_REPLAY_DOUBTFUL = var.accept_doubtful ? "accept" : length(var.accepted_doubts) > 0 ? join(",", var.accepted_doubts) : null
+    KESITA_SHOW_ERRORS     = var.show_errors ? "true" : null
   }
 
   derived = merge(

@@ -287,6 +287,21 @@ variable "extra_connections" {
   }
 }
 
+variable "failure_alert" {
+  description = "The thresholds of the alert `workflows_failing`, which the console and `kesita doctor` follow too. It fires when at least `minimum` (5) workflows of one name are retrying or have failed in the last `minutes` (10), and make up at least `percent` (25) of those that are retrying or have ended in that time."
+  type        = object({ percent = optional(number), minimum = optional(number), minutes = optional(number) })
+  default     = {}
+  nullable    = false
+
+  validation {
+    condition = alltrue([
+      for name, bounds in { percent = [1, 100], minimum = [1, 10000], minutes = [5, 1440] } :
+      var.failure_alert[name] == min(max(floor(var.failure_alert[name]), bounds[0]), bounds[1]) if var.failure_alert[name] != null
+    ])
+    error_message = "failure_alert has a fraction, or a number out of range. Write a percent from 1 to 100, a minimum from 1 to 10000, and minutes from 5 to 1440."
+  }
+}
+
 variable "image_pull_secrets" {
   description = "Names of the Secrets with which the images are pulled."
   type        = set(string)
@@ -466,6 +481,13 @@ variable "service_account_annotations" {
 
 variable "share_process_namespace" {
   description = "Whether the containers of a worker's pod share their processes. The worker is then not process 1, so a test can kill or freeze it through `kubectl exec`. Meant for staging: a sidecar can then read the worker's secrets."
+  type        = bool
+  default     = false
+  nullable    = false
+}
+
+variable "show_errors" {
+  description = "Whether the console shows the text of the errors of failed and retrying workflows. That text may contain user data, which every viewer and the reader's login can then read."
   type        = bool
   default     = false
   nullable    = false

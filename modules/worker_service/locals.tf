@@ -4,7 +4,7 @@ locals {
   # Inputs of their own set these variables, and other settings must agree with them.
   reserved_variables = [
     "KESITA_DRAIN_TIME", "KESITA_EARLIER_VERSION", "KESITA_INSTALLATION", "KESITA_KEPT_VERSIONS", "KESITA_MOVE_WORKFLOWS", "KESITA_REPLAY",
-    "KESITA_REPLAY_DOUBTFUL",
+    "KESITA_REPLAY_DOUBTFUL", "KESITA_FAILURE_MINIMUM", "KESITA_FAILURE_MINUTES", "KESITA_FAILURE_PERCENT", "KESITA_SHOW_ERRORS",
   ]
 }
 
@@ -48,6 +48,8 @@ locals {
     var.adopted == null ? {} : { KESITA_LOG_FORMAT = "json" }, # the alerts read JSON, whatever the application's own logger writes
     var.database.entra ? { DATABASE_IDENTITY = var.managed_identities.worker.client_id } : {},
     var.drain_seconds == null ? {} : { KESITA_DRAIN_TIME = "${var.drain_seconds}s" },
+    { for name, value in var.failure_alert : "KESITA_FAILURE_${upper(name)}" => tostring(value) if value != null },
+    var.show_errors ? { KESITA_SHOW_ERRORS = "true" } : {},
   )
 
   # Workers of earlier versions do not get these.

@@ -260,7 +260,7 @@ variable "environment_variables" {
 
   validation {
     condition     = length(setintersection(keys(var.environment_variables), local.reserved_variables)) == 0
-    error_message = "Leave ${join(", ", local.reserved_variables)} to the module. Write drain_seconds, earlier_versions, installation, move_workflows, replay_check, accept_doubtful or accepted_doubts instead."
+    error_message = "Leave ${join(", ", local.reserved_variables)} to the module. Write drain_seconds, earlier_versions, failure_alert, show_errors, installation, move_workflows, replay_check, accept_doubtful or accepted_doubts instead."
   }
 }
 
@@ -278,6 +278,21 @@ variable "extra_connections" {
   validation {
     condition     = try(var.extra_connections >= 0 && floor(var.extra_connections) == var.extra_connections, true)
     error_message = "extra_connections is negative or a fraction. Write a whole number from 0."
+  }
+}
+
+variable "failure_alert" {
+  description = "The thresholds of the alert `workflows_failing`, which the console and `kesita doctor` follow too. It fires when at least `minimum` (5) workflows of one name are retrying or have failed in the last `minutes` (10), and make up at least `percent` (25) of those that are retrying or have ended in that time."
+  type        = object({ percent = optional(number), minimum = optional(number), minutes = optional(number) })
+  default     = {}
+  nullable    = false
+
+  validation {
+    condition = alltrue([
+      for name, bounds in { percent = [1, 100], minimum = [1, 10000], minutes = [5, 1440] } :
+      var.failure_alert[name] == min(max(floor(var.failure_alert[name]), bounds[0]), bounds[1]) if var.failure_alert[name] != null
+    ])
+    error_message = "failure_alert has a fraction, or a number out of range. Write a percent from 1 to 100, a minimum from 1 to 10000, and minutes from 5 to 1440."
   }
 }
 
@@ -367,6 +382,13 @@ variable "secret_variables" {
   description = "The service's own variables that are secret. A plan that has one in `environment_variables` is refused."
   type        = set(string)
   default     = []
+  nullable    = false
+}
+
+variable "show_errors" {
+  description = "Whether the console shows the text of the errors of failed and retrying workflows. That text may contain user data, which every viewer and the reader's login can then read."
+  type        = bool
+  default     = false
   nullable    = false
 }
 

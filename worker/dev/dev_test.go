@@ -4,9 +4,12 @@ package dev_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -47,6 +50,7 @@ func TestMain(m *testing.M) {
 		Register: func(_ context.Context, w *app.Worker) error {
 			own, err := app.SettingsOf[settings](w)
 			workflow.Register(w, "greet", func(_ workflow.Context, name string) (string, error) { return own.Greeting + ", " + name, nil })
+			workflow.Register(w, "refuse", func(workflow.Context, int) (int, error) { return 0, errors.New("nobody is at home") })
 			if fault == "register" {
 				return fmt.Errorf("%w: no printer", coordination.ErrConfiguration)
 			}
@@ -168,6 +172,16 @@ func TestDev_WhileItRuns(t *testing.T) {
 	t.Run("CommandsIgnoreTheDatabasesOfTheShell", func(t *testing.T) {
 		require.Contains(t, p.succeed(t, `./greeter dev workflows submit --wait greet '"Ada"'`, foreign...), "Hello, Ada")
 		require.Contains(t, p.succeed(t, "./greeter dev migrate", foreign...), "0 new migrations")
+	})
+	t.Run("TheConsoleShowsErrors", func(t *testing.T) {
+		require.NotZero(t, p.start(t, "./greeter dev workflows submit --wait --id rude refuse 0").Wait(t))
+		response, err := http.Get(first.Await(t, `(?i)console.*(http://127\.0\.0\.1:\d+)`)[1] + "/workflow?id=rude")
+		require.NoError(t, err)
+		page, err := io.ReadAll(response.Body)
+		require.NoError(t, err)
+		require.NoError(t, response.Body.Close())
+		require.Contains(t, string(page), "nobody is at home")
+		require.NotContains(t, first.Text(), "nobody is at home", "the log")
 	})
 	t.Run("ASecondOneIsRefused", func(t *testing.T) {
 		second := p.develop(t)

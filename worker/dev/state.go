@@ -59,6 +59,9 @@ func (s state) commandEnviron(schema string, environ []string) []string {
 }
 
 func (s state) workerEnviron(schema, address string, environ []string) []string {
+	if variables.Lookup(environ, variables.ShowErrors) == "" {
+		environ = append(slices.Clone(environ), variables.ShowErrors+"=true")
+	}
 	return append(withoutDatabases(schema, environ), "DATABASE_URL="+s.workerURL(schema), "HTTP_ADDRESS="+address)
 }
 

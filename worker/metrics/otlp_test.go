@@ -147,7 +147,7 @@ func TestScanTakeoverAndStepAreExportedWithTheWorkflowsIDAndWithoutItsData(t *te
 	}
 	var steps, takeovers []string
 	var scans [][]byte
-	for _, s := range r.spans["step"] {
+	for _, s := range slices.Concat(r.spans["step reserve"], r.spans["step ship"]) {
 		steps = append(steps, attribute(s.GetAttributes(), "kesita.workflow_id")+" "+attribute(s.GetAttributes(), "kesita.step")+" "+s.GetStatus().GetCode().String())
 	}
 	require.ElementsMatch(t, []string{"waits ship STATUS_CODE_UNSET", "fails reserve STATUS_CODE_UNSET", "fails ship STATUS_CODE_ERROR"}, steps,
@@ -183,7 +183,7 @@ func TestAWorkerExportsTheRefusedWriteThatEndsIt(t *testing.T) {
 			points := r.metrics["kesita_worker_refused_writes_total"].GetSum().GetDataPoints()
 			require.Len(t, points, 1)
 			require.Equal(t, 1, int(points[0].GetAsDouble()))
-			require.True(t, slices.ContainsFunc(r.spans["step"], func(s *tracedata.Span) bool {
+			require.True(t, slices.ContainsFunc(r.spans["step ship"], func(s *tracedata.Span) bool {
 				return attribute(s.GetAttributes(), "kesita.workflow_id") == "refused" && attribute(s.GetAttributes(), "kesita.step") == "ship"
 			}), "the span of the step whose write was refused")
 		})

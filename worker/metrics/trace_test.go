@@ -181,9 +181,9 @@ func TestOneConnectedTraceArrivesFromAKilledWorkerAndItsSuccessor(t *testing.T) 
 	// A wait takes another run only if it has not ended by then, so the number of runs varies.
 	paths = slices.DeleteFunc(paths, func(path string) bool { return strings.HasSuffix(path, "run trip") })
 	require.ElementsMatch(t, append(spans.Under("begin POST /trips > submit trip > begin trip",
-		"begin reserve > step", "start pack", "begin pack > begin wrap > step!", "begin pack > run pack!", "await pack!", "sleep",
+		"begin reserve > step reserve", "start pack", "begin pack > begin wrap > step wrap!", "begin pack > run pack!", "await pack!", "sleep",
 		"begin ship > call carrier", // the killed worker's
-		"requeue", "begin ship > call carrier", "begin ship > step",
+		"requeue", "begin ship > call carrier", "begin ship > step ship",
 	), "begin POST /trips > POST /trips"), paths)
 	sleep := byName["sleep"][0]
 	require.GreaterOrEqual(t, time.Duration(sleep.GetEndTimeUnixNano()-sleep.GetStartTimeUnixNano()), 1500*time.Millisecond)
@@ -193,10 +193,10 @@ func TestAPlainWorkflowsTraceStaysConnectedAcrossAKill(t *testing.T) {
 	t.Parallel()
 	paths, byName := killDuringShip(t, "dbos", func(*harness.Worker) {})
 	require.ElementsMatch(t, append(spans.Under("request > begin trip",
-		"step", "begin trip > requeue", "begin trip > call carrier", "begin trip > step", "begin trip > run trip",
+		"step reserve", "begin trip > requeue", "begin trip > call carrier", "begin trip > step ship", "begin trip > run trip",
 	), "request > call carrier"), paths)
-	require.Equal(t, "reserve", attribute(byName["step"][0].GetAttributes(), "kesita.step"))
-	require.Equal(t, "ship", attribute(byName["step"][1].GetAttributes(), "kesita.step"))
+	require.Equal(t, "reserve", attribute(byName["step reserve"][0].GetAttributes(), "kesita.step"))
+	require.Equal(t, "ship", attribute(byName["step ship"][0].GetAttributes(), "kesita.step"))
 }
 
 func TestExportInstallsAProviderUnlessTheApplicationHasOne(t *testing.T) {

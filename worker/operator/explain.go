@@ -54,22 +54,37 @@ func (s *Session) renamed(e inspect.Explanation) inspect.Explanation {
 	if e.Failure != nil {
 		e.Failure.Fault = s.rename(e.Failure.Fault)
 	}
+	if e.Retrying != nil {
+		e.Retrying.Fault = s.rename(e.Retrying.Fault)
+	}
 	if e.Running != nil {
 		e.Running.Fault = s.rename(e.Running.Fault)
 	}
 	return e
 }
 
+// errorText returns the field for the error of a failed or retrying workflow, and nil for any other.
+func errorText(e inspect.Explanation) *string {
+	switch {
+	case e.Failure != nil:
+		return &e.Failure.Error
+	case e.Retrying != nil:
+		return &e.Retrying.Error
+	}
+	return nil
+}
+
 // addErrorText asks as the owner for the service's own words about a failure, which the reader may not see. Without that login the
 // explanation says that they are missing.
 func (s *Session) addErrorText(ctx context.Context, e inspect.Explanation) {
-	if e.Failure == nil || e.Failure.Error != "" {
+	text := errorText(e)
+	if text == nil || *text != "" {
 		return
 	}
 	_, _ = OwnerFlags{}.seek(ctx, s, func(pool *pgxpool.Pool) (known bool, err error) {
 		whole, err := inspect.Workflow(ctx, pool, e.WorkflowID)
-		if known = whole.Failure != nil && whole.Application == e.Application && whole.SubmittedAt.Equal(*e.SubmittedAt); known {
-			e.Failure.Error = whole.Failure.Error
+		if known = errorText(whole) != nil && whole.Application == e.Application && whole.SubmittedAt.Equal(*e.SubmittedAt); known {
+			*text = *errorText(whole)
 		}
 		return known, err
 	})
@@ -85,8 +100,8 @@ func (e explained) WriteText(out io.Writer) {
 	}
 	line("cause", "%s", e.Cause)
 	line("why", "%s", e.Why)
-	if e.Failure != nil {
-		line("error", "%.2000s", cmp.Or(e.Failure.Error, "(it may hold data, and needs the owner's login in "+operatorVariable+")"))
+	if text := errorText(e.Explanation); text != nil {
+		line("error", "%.2000s", cmp.Or(*text, "(it may hold data, and needs the owner's login in "+operatorVariable+")"))
 	}
 	if e.Until != nil {
 		line("until", "%s", e.when(*e.Until))
@@ -108,7 +123,12 @@ func (e explained) standing(line func(name, format string, values ...any)) {
 	if e.Partition != "" {
 		where += ", partition " + e.Partition
 	}
-	line("state", "%s%s", e.State, where)
+	if e.Retrying == nil {
+		line("state", "%s%s", e.State, where)
+	} else {
+		line("state", "%s%s", journal.Retrying, where)
+		line("retry", "%s", describeRetry(e.Retrying, e.when))
+	}
 	if e.ExecutorID != "" {
 		line("owner", "%s, %s", e.ExecutorID, e.Lease)
 	}

@@ -47,9 +47,17 @@ type workflowsRetryCommand struct {
 // Run implements kong's command.
 func (c workflowsRetryCommand) Run(ctx context.Context, s *Session) error {
 	return c.run(ctx, s, bulk{
-		action: "retried", states: []journal.State{journal.Failed},
+		action: "retried", states: []journal.State{journal.Failed, journal.Quarantined},
 		adjust: func(ctx context.Context, pool *pgxpool.Pool, given, found []string) ([]string, []string, error) {
-			chosen, notes, err := c.withoutObstacles(ctx, pool, given, found)
+			kept, err := journal.NewOperator(pool).KeptInQuarantine(ctx, found)
+			if err != nil {
+				return nil, nil, err
+			}
+			chosen, notes, err := c.withoutObstacles(ctx, pool, given, without(found, kept))
+			if len(kept) > 0 {
+				notes = append(notes, fmt.Sprintf("workflows that stay in quarantine because they were discarded or may crash their workers: %d; "+
+					"kesita quarantine retry takes one at a time", len(kept)))
+			}
 			for i, note := range notes {
 				notes[i] = s.rename(note)
 			}

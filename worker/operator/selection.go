@@ -172,6 +172,9 @@ func without(ids, others []string) []string {
 func (c selection) given(ctx context.Context, in io.Reader, b bulk) (ids []string, err error) {
 	f := c.filter()
 	hasFilter, hasIDs := f != journal.Filter{}, len(c.IDs) > 0
+	if f.State == journal.Retrying { // a command that takes waiting workflows takes these too
+		f.State = journal.Waiting
+	}
 	switch {
 	case hasFilter && hasIDs, !hasFilter && !hasIDs:
 		return nil, errors.New("give either IDs or a filter, such as --state or --name")

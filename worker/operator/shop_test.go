@@ -82,14 +82,14 @@ func withReopen(s *shop) {
 }
 
 // work runs a worker of the service, until the test ends or stop is called.
-func (s *shop) work(t *testing.T) (stop func()) {
+func (s *shop) work(t *testing.T, environ ...string) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
 	const launched = `select count(*) from workflow_coordination.queue_limit`
 	before, service, done := s.o.Text(t, launched), s.service, make(chan struct{})
 	go func() {
 		defer close(done)
-		app.Main(ctx, service, nil, []string{"DATABASE_URL=" + s.WorkerURL, "HTTP_ADDRESS=127.0.0.1:0", "TIMING=0.5", "KESITA_DRAIN_TIME=0s"}, io.Discard, os.Stderr)
+		app.Main(ctx, service, nil, append([]string{"DATABASE_URL=" + s.WorkerURL, "HTTP_ADDRESS=127.0.0.1:0", "TIMING=0.5", "KESITA_DRAIN_TIME=0s"}, environ...), io.Discard, os.Stderr)
 	}()
 	stop = func() {
 		cancel()

@@ -25,13 +25,13 @@ type workflowsCommands struct {
 	Result   workflowsResultCommand   `cmd:"" help:"Wait for a workflow and print its result as JSON. Needs the API's login."`
 	Send     workflowsSendCommand     `cmd:"" help:"Send a workflow a JSON message. Needs the API's login."`
 	Cancel   workflowsCancelCommand   `cmd:"" help:"Cancel unfinished workflows. This cannot be undone. Needs the owner's login."`
-	Retry    workflowsRetryCommand    `cmd:"" help:"Continue failed workflows at the step that failed. Needs the owner's login."`
+	Retry    workflowsRetryCommand    `cmd:"" help:"Continue failed workflows at the step that failed, and those that are quarantined for a caught panic. Needs the owner's login."`
 	Fork     workflowsForkCommand     `cmd:"" help:"Start a new workflow from a step of an old one, optionally on another version. Needs the owner's login."`
 }
 
 // filtered are the flags that choose workflows.
 type filtered struct {
-	State nonEmpty      `placeholder:"STATE" help:"waiting, claimed, succeeded, failed, cancelled or quarantined."`
+	State nonEmpty      `placeholder:"STATE" help:"waiting, claimed, retrying, succeeded, failed, cancelled or quarantined."`
 	Queue nonEmpty      `placeholder:"NAME" help:"Only those of this queue."`
 	Name  nonEmpty      `placeholder:"NAME" help:"Only those with this name."`
 	ID    nonEmpty      `placeholder:"ID" help:"Only this ID; with * at its end, all that begin so."`
@@ -136,10 +136,23 @@ func (l *workflowList) WriteText(out io.Writer) {
 	}
 	_, _ = fmt.Fprintln(out, "SUBMITTED\tSTATE\tQUEUE\tNAME\tWORKFLOW")
 	for _, w := range l.Workflows {
-		_, _ = fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%s\n", w.SubmittedAt.UTC().Format(time.RFC3339), w.State, Printable(cmp.Or(w.Queue, "-")),
-			Printable(w.Name), Printable(named(w.WorkflowID)))
+		retry := ""
+		if w.Retrying != nil {
+			w.State, retry = journal.Retrying, "\t"+Printable(describeRetry(w.Retrying, func(t time.Time) string { return "at " + t.UTC().Format(time.RFC3339) }))
+		}
+		_, _ = fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%s%s\n", w.SubmittedAt.UTC().Format(time.RFC3339), w.State, Printable(cmp.Or(w.Queue, "-")),
+			Printable(w.Name), Printable(named(w.WorkflowID)), retry)
 	}
 	if l.Next != "" {
 		_, _ = fmt.Fprintf(out, "\nand more: --after %s\n", l.Next)
 	}
+}
+
+// describeRetry names a retrying step, its last try and the time of the next one.
+func describeRetry(r *journal.RetryingStep, when func(time.Time) string) string {
+	next := "running"
+	if r.NextAt != nil {
+		next = "due " + when(*r.NextAt)
+	}
+	return fmt.Sprintf("step %s, try %d failed, next try %s", r.Step, r.Try, next)
 }

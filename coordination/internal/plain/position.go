@@ -4,6 +4,7 @@ import (
 	"time"
 	"weak"
 
+	"github.com/kesita/platform/coordination/internal/goroutine"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 )
 
@@ -12,6 +13,8 @@ type position struct {
 	number int64
 	// run is the anchor of the run that last looked up a step.
 	run weak.Pointer[byte]
+	// goroutine is that of the run's function. It is read once, at the first step that works.
+	goroutine uint64
 	// moved is the time of its last statement, and stepped that of the last one that began or ended a step.
 	moved, stepped time.Time
 	// open has each step that has begun and not ended, by its number. With dbos.Go there can be several.
@@ -29,6 +32,8 @@ type position struct {
 type openStep struct {
 	began     time.Time
 	goroutine uint64
+	// retry is nil until a try has failed.
+	retry *Retry
 }
 
 // leaveWait records that the workflow is in no wait.
@@ -44,7 +49,7 @@ func (at *position) leaveWait() {
 // lookedUp records that a run has looked for the checkpoint of a step.
 func (at *position) lookedUp(run weak.Pointer[byte], step stepStatement, found bool) {
 	if at.run != run {
-		at.run = run
+		at.run, at.goroutine = run, 0
 		at.leaveWait()
 		clear(at.open)
 	}
@@ -60,7 +65,10 @@ func (at *position) lookedUp(run weak.Pointer[byte], step stepStatement, found b
 	if found {
 		delete(at.open, step.Number)
 	} else {
-		at.open[step.Number] = openStep{at.moved, step.goroutine}
+		at.open[step.Number] = openStep{at.moved, step.goroutine, at.open[step.Number].retry} // a transaction looks again in each try
+		if step.purpose == undocumented.Working && step.goroutine == 0 && at.goroutine == 0 {
+			at.goroutine = goroutine.ID()
+		}
 	}
 }
 

@@ -7,11 +7,16 @@ select coalesce(has_function_privilege(to_regproc('workflow_coordination.failure
 
 -- name: reasons
 -- Groups the workflows that failed in the last $1 milliseconds, and that match a name ($2) and a
--- queue ($3) unless those are empty. The candidates are those of the statement "failures".
+-- queue ($3) unless those are empty. The candidates are those of the statement "failures", and as many
+-- quarantined workflows, of which failure_reasons keeps those that have only panicked.
 with recent as materialized (
     select w.workflow_uuid as id, coalesce(w.name, '') as name, w.completed_at
-      from (select f.workflow_uuid, f.name, f.queue_name, f.completed_at, f.was_forked_from
-              from dbos.workflow_status f where f.status = 'ERROR' order by f.created_at desc limit 10000) w
+      from ((select f.workflow_uuid, f.name, f.queue_name, f.completed_at, f.was_forked_from
+               from dbos.workflow_status f where f.status = 'ERROR' order by f.created_at desc limit 10000)
+            union all
+            (select f.workflow_uuid, f.name, (select s.queue_name from workflow_coordination.set_aside s where s.workflow_id = f.workflow_uuid),
+                    f.completed_at, f.was_forked_from
+               from dbos.workflow_status f where f.status = 'MAX_RECOVERY_ATTEMPTS_EXCEEDED' order by f.created_at desc limit 10000)) w
      where w.completed_at > floor(extract(epoch from now()) * 1000)::bigint - $1::bigint and w.workflow_uuid not like 'kesita-probe-%'
        and $2::text in ('', w.name) and $3::text in ('', w.queue_name)
        and not (w.was_forked_from and exists (select from dbos.workflow_status k where k.forked_from = w.workflow_uuid and (k.status <> 'CANCELLED') is true offset 0))
@@ -33,6 +38,7 @@ select min(f.name) as name, min(f.step) filter (where f.id = f.same_as) as step,
 -- name: unexamined
 -- Whether there are more failed workflows than the statement "reasons" examines.
 select exists (select from dbos.workflow_status f where f.status = 'ERROR' order by f.created_at desc offset 10000)
+    or exists (select from dbos.workflow_status f where f.status = 'MAX_RECOVERY_ATTEMPTS_EXCEEDED' order by f.created_at desc offset 10000)
 
 -- name: may_decode_errors
 select coalesce(has_function_privilege(to_regproc('workflow_coordination.error_text')::oid, 'execute'), false)

@@ -87,7 +87,7 @@ select s.step, s.since, s.try, s.pausing, s.fault, s.host, s.called_at,
        (select jsonb_build_object('pid', a.pid, 'login', a.usename, 'program', a.application_name)
           from pg_locks l join pg_stat_activity a on a.pid = l.pid where l.virtualxid = s.blocker and l.virtualtransaction = s.blocker) as blocker
   from workflow_coordination.slow_step s, dbos.workflow_status w
- where s.workflow_id = $1 and w.workflow_uuid = $1 and s.executor_id::text = w.executor_id and s.noted_at >= to_timestamp(w.started_at_epoch_ms / 1000.0)
+ where s.workflow_id = $1 and w.workflow_uuid = $1 and s.executor_id::text = w.executor_id and s.noted_at >= to_timestamp(coalesce(w.started_at_epoch_ms, w.created_at) / 1000.0)
  order by s.since desc limit 1
 
 -- name: awaited
@@ -260,6 +260,7 @@ with unfinished as (
               e.state, e.expires_at > clock_timestamp(), s.kind,
               case when u.status = 'DELAYED' and s.kind is null then -- no wait row: asleep if it has ever run
                    coalesce((select a.kind from workflow_coordination.wait a where a.workflow_id = u.workflow_uuid), (u.executor_id <> '')::text) end,
+              u.status = 'PENDING' and u.workflow_uuid in (select r.workflow_id from workflow_coordination.slow_step r where r.fault <> ''),
               u.status = 'PENDING' and u.workflow_uuid in (select b.workflow_id from workflow_coordination.slow_step b where b.blocker is not null)
 )
 select g.workflows, to_timestamp(g.since / 1000.0) as since, substr(g.oldest, 21) as oldest

@@ -15,6 +15,9 @@ with older as not materialized (
 ), source as (
     (select * from older w where @source::text = 'one' and w.workflow_uuid = @id::text)
     union all
+    (select w.* from unnest(@retrying::text[]) r (id), lateral (select * from older where workflow_uuid = r.id offset 0) w
+      where @source = 'retrying' order by w.created_at desc, w.id desc limit @window::bigint)
+    union all
     (select * from older w where @source = 'all' order by w.created_at desc, w.id desc limit @window::bigint)
     union all
     (select * from older w where @source = 'claimed' and w.status = 'PENDING' order by w.created_at desc, w.id desc limit @window)

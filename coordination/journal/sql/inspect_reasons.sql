@@ -161,7 +161,7 @@ begin
 end
 $$;
 
--- failure_reasons returns those of the given workflows that have failed. Workflows with the same
+-- failure_reasons returns those of the given workflows that have failed or have only panicked. Workflows with the same
 -- reason get the same value of same_as, which is the first of them in p_workflows. They have the same
 -- reason if they have the same name, and the same shape of their step's name, fault and error.
 create or replace function workflow_coordination.failure_reasons(p_workflows text[])
@@ -176,6 +176,10 @@ begin
                (select w.name from dbos.workflow_status w where w.workflow_uuid = d.id) as name,
                coalesce((select f.fault from workflow_coordination.failure f where f.workflow_id = d.id), '') as fault
           from failed d, workflow_coordination.failed_step(d.id, d.error) s where d.error is not null
+        union all
+        select d.id, d.place, '', f.step, (select w.name from dbos.workflow_status w where w.workflow_uuid = d.id), f.fault
+          from failed d, lateral (select * from workflow_coordination.failure p where p.workflow_id = d.id offset 0) f
+         where d.error is null and workflow_coordination.has_only_panicked(d.id)
     )
     select d.id, d.step, d.fault, first_value(d.id) over (
                -- An ID of letters alone may also be an ordinary word, so it is not removed.

@@ -36,13 +36,14 @@ begin
     with before as (
         delete from workflow_coordination.slow_step s where s.executor_id = p_executor returning s.workflow_id, s.step, s.blocker
     )
-    insert into workflow_coordination.slow_step (executor_id, workflow_id, step, since, try, pausing, fault, host, called_at, blocker)
+    insert into workflow_coordination.slow_step (executor_id, workflow_id, step, since, try, pausing, fault, host, called_at, blocker, error, next_at)
     select p_executor, n.workflow_id, n.step, now() - n.age_ms * interval '1 ms', n.try, n.pausing, n.fault, n.host,
            case when n.host <> '' then now() - n.call_ms * interval '1 ms' end,
            case when n.pausing then (select min(b.blocker) from before b where (b.workflow_id, b.step) = (n.workflow_id, n.step))
-                else workflow_coordination.blocker_of(n.sessions) end
+                else workflow_coordination.blocker_of(n.sessions) end,
+           n.error, case when n.pausing then now() + n.next_ms * interval '1 ms' end
       from jsonb_to_recordset(p_steps) n (workflow_id text, step text, age_ms bigint, try integer, pausing boolean, fault text, host text,
-                                          call_ms bigint, sessions integer[]);
+                                          call_ms bigint, sessions integer[], error text, next_ms bigint);
     delete from workflow_coordination.slow_step s where s.slow_step_id = any (array(
         select o.slow_step_id from workflow_coordination.slow_step o
          where (select e.state <> 'active' from workflow_coordination.executor e where e.executor_id = o.executor_id) for update skip locked));

@@ -26,6 +26,14 @@ select 'warning' as severity, (array_agg(s.workflow_id order by s.since))[1] as 
  where (select e.state = 'active' and e.expires_at > clock_timestamp() from workflow_coordination.executor e where e.executor_id = s.executor_id)
  group by a.pid, a.usename, a.application_name order by 4 desc limit @limit
 
+-- name: workflows_failing
+-- The object is the name of the workflows.
+select 'error' as severity, f.name as object, f.failed + f.retrying as count,
+       floor(extract(epoch from clock_timestamp() - f.since) * 1000)::bigint as age_ms,
+       format('of %s recent workflows with this name: %s failed, %s retrying', f.total, f.failed, f.retrying) as detail,
+       count(*) over () as total
+  from workflow_coordination.failing_workflows() f order by 3 desc, 2 limit @limit
+
 -- name: paused_queue
 select 'warning' as severity, p.queue_name as object, 1::bigint as count,
        floor(extract(epoch from clock_timestamp() - p.since) * 1000)::bigint as age_ms,

@@ -76,6 +76,13 @@ begin
             'revoke select on workflow_coordination.message from %4$I',
             workflow_coordination.own_objects(format('all tables in schema %s dbos', own), withheld), p_worker, p_api, p_reader, 'dbos_migrations', 'event_dispatch_kv')
         union all
+        select format('revoke select on %1$s from %2$I; grant select (%3$s) on %1$s to %2$I',
+                      a.attrelid::regclass, p_reader, string_agg(quote_ident(a.attname), ', '))
+          from pg_attribute a
+         where a.attrelid = any ('{workflow_coordination.wait, workflow_coordination.slow_step}'::regclass[])
+           and a.attnum > 0 and not a.attisdropped and a.attname <> 'error'
+         group by a.attrelid
+        union all
         select format('grant usage, select on %s to %I', o, p_worker)
           from workflow_coordination.own_objects(format('all sequences in schema %s dbos', own), '{}') o where o is not null
         union all
@@ -92,6 +99,7 @@ begin
                and (p.proname in ('journal_catalog', 'identity', 'faults', 'probe_queue', 'open_transactions', 'executor_of', 'blocker_of', 'data_sources',
                         'current_version', 'takes_new_work')
                     or l.kind <> 'api' and p.proname in ('step_failures', 'failure_reasons', 'sleep_ends', 'unendable_sessions', 'multixact_members',
+                        'retry_candidates', 'retrying_steps', 'shown_errors', 'has_only_panicked', 'failing_workflows',
                         'unread_messages', 'start_limits')
                     or l.kind <> 'reader' and p.proname in ('submit_workflow', 'send_message', 'send_message_once', 'cancel_workflow', 'list_workflows', 'read_result', 'read_events',
                         'submit_or_replace', 'read_outcome', 'list_versions', 'list_sdk_workflows')
@@ -107,7 +115,7 @@ begin
                         'read_past', 'read_history', 'read_checkpoints', 'parts', 'stored', 'finish_workflow', 'continue_workflow', 'record_step', 'raise_unrecorded',
                         'read_histories', 'record_steps', 'finish_workflows', 'pause_step', 'await_children',
                         'start_workflow', 'set_event', 'take_answer', 'suspend_workflow', 'attend_notices', 'pass_schedule', 'declare_executor', 'declare_role',
-                        'pass_named_schedule', 'define_schedules', 'close_topic', 'search_unread',
+                        'pass_named_schedule', 'define_schedules', 'close_topic', 'search_unread', 'declare_failure_settings',
                         'adopt_exhausted', 'take_unsignalled', 'take_unsettled', 'note_settled', 'retire_workflows'))) f
     loop
         execute statement;

@@ -36,7 +36,7 @@ select coalesce(array_agg(id) filter (where (workflow_coordination.failed_step(i
                                         and exists (select from dbos.operation_outputs o where o.workflow_uuid = id offset 0)), '{}'),
        coalesce(array_agg(id) filter (where workflow_coordination.ambiguous_message(id, array(
                                           select f.step from workflow_coordination.forgotten_by_retry(id) f where f.succeeded)) is not null), '{}')
-  from unnest($1::text[]) id
+  from unnest($1::text[]) id where workflow_coordination.status_of(id) = 'ERROR'
 
 -- name: overdue
 select workflow_coordination.is_overdue($1)
@@ -46,6 +46,7 @@ select workflow_coordination.operator_extend_deadline($1, $2)
 
 -- name: repeated
 select count(*) from unnest($1::text[]) id, workflow_coordination.forgotten_by_retry(id) f where f.succeeded
+   and workflow_coordination.status_of(id) = 'ERROR'
 
 -- name: descendants
 -- Counts the other workflows that would be cancelled along with those in $1, by the rules of

@@ -173,6 +173,9 @@ $$;
 -- A workflow that was cancelled after it had failed, directly or through an ancestor, is cancelled
 -- instead. One whose deadline has passed is skipped, because it would be cancelled at once and lose
 -- its error. So is one that could use a message twice; see ambiguous_message.
+--
+-- A quarantined workflow that has only panicked is retried too, and keeps all its checkpoints. It is
+-- skipped if its parent was cancelled, or if another workflow has taken its deduplication ID.
 -- Locks: the workflows' rows, in the order of their IDs.
 create or replace function workflow_coordination.operator_retry_failed(p_ids text[]) returns text[]
 language plpgsql set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
@@ -180,13 +183,24 @@ declare
     one record;
     forgotten record;
     retried text[] := '{}';
+    released text[] := '{}';
 begin
     for one in
-        select i.id, w.used from (select distinct unnest(p_ids) as id order by 1) i,
+        select i.id, w.used, w.status from (select distinct unnest(p_ids) as id order by 1) i,
                lateral (select status, coalesce(recovery_attempts, 0) as used from dbos.workflow_status
                          where workflow_uuid = i.id offset 0 for no key update) w
-         where w.status = 'ERROR' and i.id <> '' and i.id not like 'kesita-probe-%' and not workflow_coordination.is_overdue(i.id)
+         where w.status in ('ERROR', 'MAX_RECOVERY_ATTEMPTS_EXCEEDED')
+           and i.id <> '' and i.id not like 'kesita-probe-%' and not workflow_coordination.is_overdue(i.id)
     loop
+        if one.status <> 'ERROR' then
+            continue when not workflow_coordination.has_only_panicked(one.id) or workflow_coordination.is_called_off(one.id) or exists (
+                select from workflow_coordination.set_aside q join dbos.workflow_status w using (queue_name, deduplication_id)
+                 where q.workflow_id = one.id);
+            if workflow_coordination.operator_retry(one.id) then
+                released := released || one.id;
+            end if;
+            continue;
+        end if;
         select array_agg(f.step) as steps, array_agg(f.step) filter (where f.succeeded) as good into forgotten from workflow_coordination.forgotten_by_retry(one.id) f;
         continue when workflow_coordination.ambiguous_message(one.id, forgotten.good) is not null;
         perform workflow_coordination.move_work(array[one.id], 'operator', 'retried', null, one.used);
@@ -203,10 +217,10 @@ begin
     delete from dbos.workflow_output o where o.workflow_uuid = any (retried);
     -- Older releases of the SDK kept the outcome here, and the SDK still reads it.
     update dbos.workflow_status w set output = null, error = null where w.workflow_uuid = any (retried) and coalesce(w.output, w.error) is not null;
-    delete from workflow_coordination.failure f where f.workflow_id = any (retried);
+    delete from workflow_coordination.failure f where f.workflow_id = any (retried || released);
     delete from workflow_coordination.set_aside s where s.workflow_id = any (retried);
     update workflow_coordination.takeover t set refund = 0 where t.workflow_id = any (retried);
     perform workflow_coordination.note_change(cardinality(retried));
-    return retried;
+    return retried || released;
 end
 $$;

@@ -164,14 +164,17 @@ begin
 end
 $$;
 
--- pause_step is suspend_workflow for the pause between two tries of a step.
+-- pause_step is suspend_workflow for the pause between two tries of a step. A step that was woken
+-- early pauses again without another try, and keeps its error.
 create or replace function workflow_coordination.pause_step(p_executor text, p_workflow text, p_step integer, p_name text, p_until timestamptz,
     p_tries jsonb) returns text
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 declare
     why constant text := workflow_coordination.suspend_workflow(p_executor, p_workflow, p_step, p_name, 'time', p_workflow, '', p_until);
 begin
-    update workflow_coordination.wait a set since = now(), until = p_until, tries = p_tries where a.workflow_id = p_workflow and why = '';
+    update workflow_coordination.wait a set since = now(), until = p_until, tries = p_tries - 'Error',
+           error = coalesce(p_tries ->> 'Error', case when a.tries = p_tries then a.error end)
+     where a.workflow_id = p_workflow and why = '';
     return why;
 end
 $$;

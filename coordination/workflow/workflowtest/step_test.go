@@ -59,6 +59,51 @@ func TestRetryAfter_LengthensThePauseWithinTheBudget(t *testing.T) {
 	})
 }
 
+func TestThrottling_CostsNoTryUnlessTheStepSetsTries(t *testing.T) {
+	both(t, func(t *testing.T, kit *workflowtest.Kit) {
+		cases := map[string]struct {
+			status          int
+			header, failure string
+			options         []workflow.StepOption
+		}{
+			"429":       {status: 429},
+			"header":    {status: 503, header: "0"},
+			"no header": {status: 503, failure: "tried 12 times"},
+			"malformed": {status: 503, header: "soon", failure: "tried 12 times"},
+			"tries":     {status: 429, header: "10", options: []workflow.StepOption{workflow.Tries(12)}, failure: "tried 12 times"},
+			"budget":    {status: 429, options: []workflow.StepOption{workflow.Budget(5 * time.Minute)}, failure: workflow.ErrStepBudget.Error()},
+		}
+		var refusals int
+		workflow.Register(kit, "mail", func(ctx workflow.Context, id string) (int, error) {
+			client := workflowtest.HTTP(func(w http.ResponseWriter, _ *http.Request) {
+				if refusals++; refusals <= 14 {
+					w.Header().Set("Retry-After", cases[id].header)
+					w.WriteHeader(cases[id].status)
+				}
+			})
+			return workflow.RunStep(ctx, "send", func(ctx context.Context) (int, error) {
+				request, _ := http.NewRequestWithContext(ctx, http.MethodPost, "https://provider.example", http.NoBody)
+				response, err := client.Do(request)
+				if err != nil {
+					return 0, err
+				} else if response.StatusCode != http.StatusOK {
+					err = errors.New("refused")
+				}
+				return 0, errors.Join(err, response.Body.Close())
+			}, cases[id].options...)
+		})
+		for id, c := range cases {
+			refusals = 0
+			kit.Submit(job("mail", id))
+			if err := kit.Result(id, nil); c.failure == "" {
+				require.NoError(t, err, id)
+			} else {
+				require.ErrorContains(t, err, c.failure, id)
+			}
+		}
+	})
+}
+
 func TestCancelIn_EndsTheContextOnlyOfAStepThatAsksForIt(t *testing.T) {
 	both(t, func(t *testing.T, kit *workflowtest.Kit) {
 		ended := map[string]bool{}

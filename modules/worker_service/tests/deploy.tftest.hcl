@@ -273,3 +273,30 @@ run "an_unknown_kind_of_doubt_is_refused" {
 
   expect_failures = [var.accepted_doubts]
 }
+
+run "the_workers_get_the_settings_for_failures" {
+  command = plan
+
+  variables {
+    failure_alert = { percent = 50, minutes = 60 }
+    show_errors   = true
+  }
+
+  assert {
+    condition = toset([
+      for env in azurerm_container_app.this.template[0].container[0].env :
+      "${env.name}=${env.value}" if can(regex("^KESITA_(FAILURE|SHOW)_", env.name))
+    ]) == toset(["KESITA_FAILURE_PERCENT=50", "KESITA_FAILURE_MINUTES=60", "KESITA_SHOW_ERRORS=true"])
+    error_message = "each setting that is given becomes a variable"
+  }
+}
+
+run "refuses_a_share_of_failures_that_is_written_as_a_fraction" {
+  command = plan
+
+  variables {
+    failure_alert = { percent = 0.25 }
+  }
+
+  expect_failures = [var.failure_alert]
+}

@@ -76,7 +76,7 @@ func (s *site) faultsOfTheCorpus(t *testing.T) {
 }
 
 // nobodyMovesIt: nobody knows the name of one workflow, nobody runs the version of another, and the registry forgot the owner
-// of a third. Then a function is gone that one part of the workers asks.
+// of a third. Five more have failed. Then a function is gone that one part of the workers asks.
 func (s *site) nobodyMovesIt(t *testing.T) {
 	t.Helper()
 	s.stray(t, "stray", "corpus.gone", corpus.Version)
@@ -86,12 +86,15 @@ func (s *site) nobodyMovesIt(t *testing.T) {
 		select 'forgotten', 'PENDING', name, gen_random_uuid()::text, application_name, $1, created_at, updated_at, created_at
 		from dbos.workflow_status where workflow_uuid = 'old'`, corpus.Version)
 	pages.exec(t, `update dbos.workflow_status set updated_at = updated_at - 3600000 where workflow_uuid = 'old'`)
+	pages.exec(t, `insert into dbos.workflow_status (workflow_uuid, status, name, completed_at)
+		select 'failed-' || n, 'ERROR', 'corpus.failing', extract(epoch from now()) * 1000 from generate_series(1, 5) n`)
 	s.awaitCall(t, "workflow_parked") // by the part that is blind from now on
 	pages.exec(t, `alter function workflow_coordination.own_claims(uuid) rename to taken_away`)
-	for _, alert := range []string{"version_stranded", "queue_backlog", "work_stuck", "observation_stalled"} {
+	for _, alert := range []string{"version_stranded", "queue_backlog", "work_stuck", "observation_stalled", "workflows_failing"} {
 		s.awaitCall(t, alert)
 	}
 	pages.exec(t, `alter function workflow_coordination.taken_away(uuid) rename to own_claims`)
+	pages.exec(t, `delete from dbos.workflow_status where name = 'corpus.failing'`)
 }
 
 // requireEveryRuleCalled looks at all calls of the deployment's life: each names the runbook of its alert.

@@ -31,6 +31,7 @@ func scenes() map[string]func(*testing.T) *scene {
 		"executor_startup":             refused,
 		"queue_stalled":                stalled,
 		"queue_backlog":                backlogged,
+		"workflows_failing":            failing,
 		"version_stranded":             stranded,
 		"work_stuck":                   forgotten,
 		"observation_stalled":          blind,
@@ -161,6 +162,19 @@ func backlogged(t *testing.T) *scene {
 	s.o.Exec(t, `update dbos.workflow_status set created_at = created_at - 1200000, updated_at = updated_at - 1200000 where workflow_uuid = $1`, order)
 	s.start(t, 2)
 	harness.Await(t, "it was told", func() bool { return s.count("executor_recovery", "queue_backlog") > 0 })
+	return s
+}
+
+// failing: five workflows fail in the same step, beside healthy workers.
+func failing(t *testing.T) *scene {
+	s := shop(t)
+	s.start(t, 2)
+	for _, id := range []string{order, "order/8", "order/9", "order/10", "order/11"} {
+		s.o.Open(t, id)
+		harness.Submit(t, s.d, "orders", "shop.fail", id)
+		s.o.AwaitStatus(t, "ERROR", id)
+	}
+	harness.Await(t, "it was told", func() bool { return s.count("executor_recovery", "workflows_failing") > 0 })
 	return s
 }
 

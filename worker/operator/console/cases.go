@@ -46,9 +46,13 @@ type matter struct {
 	// Workflow is the oldest of those that it is about. Fault is the one on the recovery page that shows it.
 	Workflow *link
 	Fault    string
+	// Extent says how many workflows are failing. Error is that of Workflow, if the service lets the console show it.
+	Extent, Error string
 
 	// failed is the name of the workflows, if the case is about failed ones.
 	failed *string
+	// failing is set if the case raises the alert workflows_failing. Its title can be the headline.
+	failing bool
 }
 
 // verdict is what the console makes of a cause.
@@ -79,6 +83,7 @@ func causes() map[inspect.Cause]verdict {
 		inspect.CauseWaitingForCapacity: {fine, "waiting for a place", ""},
 		inspect.CauseRateLimited:        {fine, "waiting for its queue's rate", ""},
 		inspect.CauseDelayed:            {fine, "waiting for its time", ""},
+		inspect.CauseRetrying:           {fine, "retrying", ""},
 		inspect.CauseSleeping:           {fine, "sleeping", ""},
 		inspect.CauseWaitingForMessage:  {fine, "waiting for a message", ""},
 		inspect.CauseWaitingForEvent:    {fine, "waiting for an event", ""},
@@ -133,6 +138,7 @@ func symptoms() map[inspect.Check]symptom {
 		inspect.HeldSuspect:         by("Work is held back", inspect.CauseHeldSuspect),
 		inspect.NoWorker:            by("No worker is alive", inspect.CauseNoWorker),
 		inspect.FailedWorkflows:     by("Work has failed", inspect.CauseFailed),
+		inspect.WorkflowsFailing:    by("Workflows may be failing"),
 		inspect.PausedQueue:         {title: "A queue is paused", command: true},
 		inspect.BlockedStep:         {state: "waiting for a lock", command: true},
 		inspect.SlowPending:         {state: "slower than a step may be", command: true},
@@ -164,6 +170,9 @@ func (r Reading) cases() []matter {
 		m.Title = counted(g.Workflows, "workflow is ", "workflows are ") + judge(g.Oldest.Cause).state
 		m.Workflow = &link{r.Service, g.Oldest.WorkflowID}
 		if g.Oldest.Cause == inspect.CauseFailed {
+			if r.isFailing(g.Oldest.Name) {
+				continue
+			}
 			m.failed = &g.Oldest.Name
 		}
 		if m.Urgency == heals {
@@ -229,7 +238,7 @@ func explained(service string, e inspect.Explanation) matter {
 // found is the case of all findings of one check.
 func (r Reading) found(check inspect.Check) matter {
 	findings := slices.DeleteFunc(slices.Clone(r.Findings), func(f inspect.Finding) bool { return f.Check != check })
-	if len(findings) == 0 {
+	if len(findings) == 0 || check == inspect.WorkflowsFailing && len(r.failing()) > 0 { // see failingCases
 		return matter{Urgency: fine}
 	}
 	s, n := symptoms()[check], int64(len(findings))

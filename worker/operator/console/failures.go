@@ -23,10 +23,13 @@ type failures struct {
 	err     error
 	// partial is set if more workflows have failed than were examined.
 	partial bool
-	// counts are those of the reading for which the reasons were read.
-	counts []journal.FailureCount
-	ended  time.Time
-	took   time.Duration
+	// texts are the errors of the examples on one page.
+	texts map[string]string
+	// counts and quarantined are those of the reading for which the reasons were read.
+	counts      []journal.FailureCount
+	quarantined int64
+	ended       time.Time
+	took        time.Duration
 }
 
 // reason is a row of the overview.
@@ -35,12 +38,14 @@ type reason struct {
 	Service string
 	// List is the address of the page that lists its workflows.
 	List string
+	// Error is that of the first workflow, if the service lets the console show it.
+	Error string
 }
 
 // failures groups the failed workflows of a reading. With thousands of them, comparing their errors takes a second or more. So only
 // the overview asks for it, the result is kept, and a page does not wait long for a new result if there is an old one.
 func (s *source) failures(ctx context.Context, r Reading) failures {
-	if len(r.Failures) == 0 {
+	if len(r.Failures) == 0 && r.quarantined() == 0 {
 		return failures{}
 	}
 	t := timing.Production()
@@ -50,7 +55,7 @@ func (s *source) failures(ctx context.Context, r Reading) failures {
 		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), t.Statement) // others wait for it, too
 		defer cancel()
-		began, found := time.Now(), failures{counts: r.Failures}
+		began, found := time.Now(), failures{counts: r.Failures, quarantined: r.quarantined()}
 		found.err = journal.Look(ctx, s.questions, func(tx pgx.Tx) (err error) {
 			if found.partial, err = journal.HasUnexaminedFailures(ctx, tx); err != nil {
 				return err
@@ -75,16 +80,27 @@ func (s *source) failures(ctx context.Context, r Reading) failures {
 	return *s.lastFailures.Load()
 }
 
+// quarantined counts the workflows in quarantine. Those that are there for a caught panic have a reason, like failed ones.
+func (r Reading) quarantined() int64 {
+	for _, aside := range r.Aside {
+		if aside.Kind == "quarantined" {
+			return aside.Workflows
+		}
+	}
+	return 0
+}
+
 // serves reports whether the reasons are still good enough for a reading. During a flood of failures they are read again only so
 // often that the connection is free nine tenths of the time.
 func (f failures) serves(r Reading) bool {
 	const flood, pauses = 1000, 9
-	var workflows int64
+	workflows := r.quarantined()
 	for _, c := range r.Failures {
 		workflows += c.Workflows
 	}
+	unchanged := f.err == nil && slices.Equal(f.counts, r.Failures) && f.quarantined == r.quarantined()
 	age := time.Since(f.ended)
-	return age < timing.ConsoleReasonsKept && (f.err == nil && slices.Equal(f.counts, r.Failures) || workflows > flood && age < pauses*f.took)
+	return age < timing.ConsoleReasonsKept && (unchanged || workflows > flood && age < pauses*f.took)
 }
 
 // addFailures adds the reasons of one database to the overview.
@@ -102,7 +118,8 @@ func (o *overview) addFailures(service string, f failures) {
 		o.FailureNotes = append(o.FailureNotes, fmt.Sprintf("Only the latest %d failed workflows of %s were examined.", journal.ExaminedFailures, service))
 	}
 	for _, r := range f.reasons[:min(len(f.reasons), shownReasons)] {
-		o.Reasons = append(o.Reasons, reason{r, service, likeAddress(service, r.First)})
+		r.Fault, o.ShowsErrors = beside(r.Fault, f.texts[r.First]), o.ShowsErrors || f.texts != nil
+		o.Reasons = append(o.Reasons, reason{r, service, likeAddress(service, r.First), f.texts[r.First]})
 	}
 }
 

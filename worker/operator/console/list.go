@@ -38,7 +38,7 @@ type part struct {
 
 func (c *Console) workflows(r *http.Request) page {
 	query := r.URL.Query()
-	l := &listing{Query: query, States: journal.States()}
+	l := &listing{Query: query, States: append(journal.States(), journal.Retrying)}
 	p := page{Template: "workflows", Title: "Workflows", Body: l}
 	for _, s := range c.sources {
 		l.Services = append(l.Services, s.service)

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -15,7 +16,7 @@ import (
 )
 
 // labels are those of one database whose values others choose.
-type labels struct{ queues, versions metrics.Label }
+type labels struct{ queues, versions, steps metrics.Label }
 
 // Gather implements prometheus.Gatherer, from the reading that the pages show. Of a database that cannot be read it says only that:
 // a zero would look like a quiet platform.
@@ -33,6 +34,7 @@ func (c *Console) Gather() ([]*model.MetricFamily, error) {
 			all.addQueues(r, &c.sources[i].labels.queues)
 			all.addWorkers(r, &c.sources[i].labels.versions)
 			all.addWork(r)
+			all.addRetries(r, &c.sources[i].labels)
 			all.addService(r)
 			all.addLeases(r)
 			all.addFlagged(r)
@@ -92,6 +94,24 @@ func (all samples) addQueues(r Reading, names *metrics.Label) {
 		all.add(s.named("kesita_queue_running_workflows", "Workflows that are claimed now."), q.Running)
 		all.age(s.named("kesita_queue_oldest_waiting_seconds", "Age of the oldest workflow that waits for a claim."), r.Now, q.WaitingSince)
 		all.age(s.named("kesita_queue_oldest_running_seconds", "Age of the oldest claim."), r.Now, q.RunningSince)
+	}
+}
+
+func (all samples) addRetries(r Reading, names *labels) {
+	add := func(queue, step string, g journal.RetryGroup) {
+		s := series{application: r.Application}.with("queue", queue).and("step", step)
+		all.add(s.named("kesita_retrying_workflows", "Workflows with a step that has failed and is tried again, among the 10,000 that paused last."), g.Workflows)
+		tries := s.named("kesita_retrying_failed_tries", "Most failed tries of one of those steps.")
+		all[tries] = max(all[tries], float64(g.Try))
+		next := s.named("kesita_retrying_next_try_seconds", "Time until the first of their next tries; 0 if it is due or running.")
+		wait := max(0, cmp.Or(g.NextAt, &r.Now).Sub(r.Now).Seconds())
+		if other, found := all[next]; !found || wait < other {
+			all[next] = wait
+		}
+	}
+	add("", "", journal.RetryGroup{})
+	for _, g := range r.Retries {
+		add(names.queues.Value(g.Queue), names.steps.Value(g.Step), g)
 	}
 }
 

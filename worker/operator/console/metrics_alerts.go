@@ -75,7 +75,8 @@ func (all samples) addFindings(r Reading, application string) {
 	stranded := s.with("version", "").named("kesita_stranded_workflows", "Unfinished workflows of a version that no worker runs, while other versions run.")
 	stuck := s.with("reason", "").and("subject", "").named("kesita_stuck_workflows", "Claimed workflows that no takeover moves.")
 	members := s.named("kesita_multixact_members", "Estimated members of the server's multixacts, which has room for 2^32; 0 while less than half is in use.")
-	for _, none := range []series{last, stranded, stuck, members} {
+	failing := s.with("workflow_name", "").named("kesita_failing_workflows", "Recently failed and retrying workflows of a name that has reached the service's thresholds.")
+	for _, none := range []series{last, failing, stranded, stuck, members} {
 		all.add(none, 0)
 	}
 	// The reasons are those of the workers' log, which the runbook goes by.
@@ -92,6 +93,8 @@ func (all samples) addFindings(r Reading, application string) {
 			all.add(last.with("workflow_id", subject(f.Object)), 1)
 		case f.Check == inspect.StrandedVersion:
 			all.add(stranded.with("version", subject(strings.TrimPrefix(f.Object, application+" "))), f.Count)
+		case f.Check == inspect.WorkflowsFailing:
+			all.add(failing.with("workflow_name", subject(f.Object)), f.Count)
 		case f.Check == inspect.MultixactMembers:
 			all.add(members, f.Count)
 		case reasons[f.Check] != "" && f.Severity == inspect.Error:

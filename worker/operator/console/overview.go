@@ -20,6 +20,9 @@ type overview struct {
 	Headline, Lead string
 	Cases          []matter
 	Reasons        []reason
+	Retries        []retry
+	// MoreRetries: some are missing from Retries. ShowsErrors: a service allows the text of its errors in Reasons.
+	MoreRetries, ShowsErrors bool
 	// FailureNotes say which failures are missing from Reasons.
 	FailureNotes []string
 	Queues       []queue
@@ -48,6 +51,9 @@ func rows[T any](to []row[T], service string, list []T) []row[T] {
 type queue struct {
 	journal.QueueLoad
 	Service, Does string
+	// Retrying counts its retrying workflows, and Retry is their largest group.
+	Retrying int64
+	Retry    *journal.RetryGroup
 	// Stands: somebody must act. More: more wait than were counted. Listed: its service has several databases.
 	Stands, More, Listed bool
 }
@@ -61,8 +67,10 @@ func (c *Console) overview(r *http.Request) page {
 			p.Now, o.Answered = reading.Now, true
 		}
 		failed := c.sources[i].failures(r.Context(), reading)
+		failed.texts = c.sources[i].shownErrors(r.Context(), reading, failed)
+		o.addRetries(reading, failed.texts)
 		o.addFailures(reading.Service, failed)
-		for _, m := range reading.cases() {
+		for _, m := range append(reading.failingCases(failed), reading.cases()...) {
 			o.Cases = append(o.Cases, failed.withReasons(m).in(number))
 		}
 		o.Workers = rows(o.Workers, reading.Service, reading.Workers)
@@ -112,6 +120,9 @@ func (o *overview) answer(at time.Time) string {
 	case n[outage] > 0:
 		o.Headline = o.Cases[0].Title
 		tell(urgent-1, "more thing needs you now.", "more things need you now.")
+	case urgent > 0 && o.Cases[0].failing:
+		o.Headline, lead = o.Cases[0].Title, []string{"It began at " + o.Cases[0].Since.UTC().Format(time.TimeOnly) + " UTC, and needs you now."}
+		tell(urgent-1, "more thing needs you now.", "more things need you now.")
 	case urgent > 0:
 		o.Headline, lead = counted(urgent, "thing needs you now", "things need you now"), []string{o.Cases[0].Title + "."}
 	case len(o.Cases) > 0:
@@ -139,6 +150,9 @@ func (r Reading) queue(load journal.QueueLoad) queue {
 	q.Stands = slices.ContainsFunc(r.Groups, func(g inspect.Group) bool {
 		return g.Oldest.Queue == q.Name && g.Oldest.State == journal.Waiting && judge(g.Oldest.Cause).urgency == now
 	})
+	if own := slices.DeleteFunc(slices.Clone(r.Retries), func(g journal.RetryGroup) bool { return g.Queue != q.Name }); len(own) > 0 {
+		q.Retrying, q.Retry = retrying(own), &own[0]
+	}
 	switch {
 	case q.Stands:
 		q.Does = "Has work that nobody claims."
@@ -146,7 +160,7 @@ func (r Reading) queue(load journal.QueueLoad) queue {
 		q.Does = "Paused."
 	case q.Places != nil && q.Running >= *q.Places:
 		q.Does = "Full."
-	case q.Running+q.Waiting > 0:
+	case q.Running+q.Waiting+q.Retrying > 0:
 		q.Does = "Has room."
 	default:
 		q.Does = "Empty."

@@ -81,7 +81,7 @@ type link struct{ Service, ID string }
 
 func parsePages(program string) *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{
-		"text": text, "sentence": sentence, "short": short, "executor": executor, "count": count, "duration": duration, "moved": moved,
+		"text": text, "oneLine": oneLine, "sentence": sentence, "short": short, "executor": executor, "count": count, "duration": duration, "moved": moved,
 		"command": inspect.Command,
 		"renamed": func(text string) string { return naming.For(program, text) },
 		"link":    func(service, id string) link { return link{service, id} },

@@ -90,7 +90,7 @@ func TestThePanelsShowWhatIsOldestAndMostUrgentFirst(t *testing.T) {
 	assert.Regexp(t, `orders 2 d 1 h 2 1 of 4 .* One place belongs to a silent worker. letters .* nobody claims`, page.Text("queues"))
 	assert.Regexp(t, silent.String()[:8]+` .* 4\d min \d+ s 1 .* silent `+s.worker.String()[:8], page.Text("workers"))
 	assert.Regexp(t, `poison was quarantined .* held was held back`, page.Text("takeovers"))
-	assert.Regexp(t, `held held .* It lost 2 workers.* poison quarantined .* It lost 4 workers`, page.Text("aside"))
+	assert.Regexp(t, `held held .* It lost 2 workers.* poison quarantined .* It has used up its attempts`, page.Text("aside"))
 }
 
 func TestAWorkflowThatSleptWaitsSinceItWoke(t *testing.T) {

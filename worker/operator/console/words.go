@@ -34,6 +34,9 @@ func clip(s string, longest int) string {
 
 func text(s string) string { return clip(s, longestText) }
 
+// oneLine is text for an error, which may have several lines.
+func oneLine(s string) string { return text(strings.Join(strings.Fields(s), " ")) }
+
 // short is a name or an ID as it fits into a line.
 func short(name string) string {
 	return cmp.Or(clip(wholeUUID.ReplaceAllString(name, "$1…"), longestName), "(none)")

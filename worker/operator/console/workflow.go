@@ -24,6 +24,8 @@ type story struct {
 	inspect.Explanation
 	Service, Headline string
 	Case              matter
+	// ShownError is the text of its error, if the service lets the console show it.
+	ShownError string
 	// Events are the last ones; Earlier counts the others.
 	Events  []event
 	Earlier int64
@@ -94,6 +96,13 @@ func (s *source) story(ctx context.Context, id string) story {
 		return found
 	}
 	found.err = journal.Look(ctx, s.questions, func(tx pgx.Tx) (err error) {
+		if found.Failure != nil || found.Retrying != nil {
+			texts, err := journal.ShownErrors(ctx, tx, []string{id})
+			if err != nil {
+				return err
+			}
+			found.ShownError, found.Why = texts[id], beside(found.Why, texts[id])
+		}
 		found.course, err = journal.ReadCourse(ctx, tx, id)
 		return err
 	})
@@ -110,6 +119,11 @@ func (s *story) tell() {
 	if s.State == journal.Failed {
 		s.offerRepairs()
 	}
+	if s.Retrying != nil && s.ShownError == "" {
+		s.Repairs = []matter{matter{
+			Do: "The error is not shown here. With the owner's login, this prints it:", Command: inspect.Command("kesita explain", s.WorkflowID),
+		}.in(s.number)}
+	}
 	all := s.history()
 	s.spend(all)
 	all = slices.DeleteFunc(all, func(e event) bool { return e.What == "" })
@@ -122,6 +136,9 @@ func (s *story) offerRepairs() {
 	s.Repairs = []matter{matter{
 		Do: "The error and the data are not shown here. With the owner's login, this prints them:", Command: inspect.Command("kesita workflows show", s.WorkflowID),
 	}.in(s.number)}
+	if s.ShownError != "" {
+		s.Repairs[0].Do = "With the owner's login, this prints its input and the results of its steps:"
+	}
 	if s.Fork != "" {
 		s.Case.Urgency, s.Case.Since = fine, time.Time{}
 		return

@@ -31,15 +31,7 @@ func (s *staging) poisonNotifies(t *testing.T) {
 	require.Empty(t, s.notifications(t), "normal work raised alerts")
 
 	poison := s.SubmitText(t, images.PoisonWord+" lies in the lamp room. Nobody drank it.")
-	var found alert
-	scenario.Await(t, "the receiver is notified of the quarantined workflow", func() bool {
-		for _, found = range s.notifications(t) {
-			if found.Labels["alertname"] == "KesitaWorkflowRecoveryExhausted" {
-				return true
-			}
-		}
-		return false
-	})
+	found := s.awaitNotification(t, "KesitaWorkflowRecoveryExhausted")
 	require.Equal(t, "firing", found.Status)
 	require.Equal(t, "1", found.Labels["severity_level"])
 	require.Equal(t, poison, found.Labels["workflow_id"])
@@ -139,4 +131,17 @@ func (s *site) notifications(t *testing.T) (alerts []alert) {
 		alerts = append(alerts, notification.Alerts...)
 	}
 	return alerts
+}
+
+// awaitNotification returns the first notification of an alert.
+func (s *site) awaitNotification(t *testing.T, name string) (found alert) {
+	scenario.Await(t, "the receiver is notified of "+name, func() bool {
+		for _, found = range s.notifications(t) {
+			if found.Labels["alertname"] == name {
+				return true
+			}
+		}
+		return false
+	})
+	return found
 }

@@ -44,11 +44,43 @@ func (s *site) invoicesWork(t *testing.T) {
 
 // remind runs the workflow of that name, and requires that it has mailed its reminder. It returns what the command printed.
 func (s *site) remind(t *testing.T, invoice string) string {
-	submit := exec.CommandContext(t.Context(), filepath.Join(*folder, "invoices"), "workflows", "submit", "remind", strconv.Quote(invoice), "--wait", "--timeout", "10m")
-	submit.Env = scenario.Logins("invoices", func(login string) string { return s.locate(t, "invoices", login) })
-	said, err := submit.CombinedOutput()
-	require.NoError(t, err, "%s", said)
-	require.Regexp(t, `reminder \d+ mailed`, string(said))
+	said := s.invoices(t, "workflows", "submit", "remind", strconv.Quote(invoice), "--wait", "--timeout", "10m")
+	require.Regexp(t, `reminder \d+ mailed`, said)
 	require.True(t, slices.ContainsFunc(s.recorded(t), func(r recorded) bool { return r.Path == "/reminders/"+invoice }), "the mail was not sent")
+	return said
+}
+
+// invoices runs a command of the example's binary, which must succeed, and returns what it printed.
+func (s *site) invoices(t *testing.T, args ...string) string {
+	command := exec.CommandContext(t.Context(), filepath.Join(*folder, "invoices"), args...)
+	command.Env = scenario.Logins("invoices", func(login string) string { return s.locate(t, "invoices", login) })
+	said, err := command.CombinedOutput()
+	require.NoError(t, err, "%s", said)
 	return string(said)
+}
+
+// outageNotifies takes the mail API away from healthy workers, and then repairs the damage as the runbook says.
+func (s *site) outageNotifies(t *testing.T) {
+	s.monitor(t)
+	s.call(t, http.MethodPost, s.fixture("recorder", "/mail/down"))
+	ids := []string{"outage-1", "outage-2", "outage-3", "outage-4", "outage-5", "outage-6"}
+	for _, id := range ids {
+		s.invoices(t, "workflows", "submit", "remind", strconv.Quote(id), "--id", id)
+	}
+	found := s.awaitNotification(t, "KesitaWorkflowsFailing")
+	require.Equal(t, "firing", found.Status)
+	require.Equal(t, "remind", found.Labels["workflow_name"])
+	require.Equal(t, runbooks+"/workflows_failing.md", found.Annotations["runbook_url"])
+	require.Regexp(t, `\n6 .* remind +mail .* answered 503`, s.invoices(t, "workflows", "failures"))
+
+	s.call(t, http.MethodPost, s.fixture("recorder", "/mail/up"))
+	require.Contains(t, s.invoices(t, "workflows", "retry", "--yes", "--like", ids[0]), "6 of 6")
+	for _, id := range ids {
+		require.Contains(t, s.invoices(t, "workflows", "result", id, "--timeout", "10m"), "mailed")
+	}
+	scenario.Await(t, "the receiver is told that the alert is over", func() bool {
+		return slices.ContainsFunc(s.notifications(t), func(a alert) bool {
+			return a.Labels["alertname"] == found.Labels["alertname"] && a.Status == "resolved"
+		})
+	})
 }

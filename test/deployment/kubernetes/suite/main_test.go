@@ -64,6 +64,7 @@ var (
 	invoiceSteps = []scenario.Step[*site]{
 		{Name: "TheInvoicesExampleMailsAReminder", Run: (*site).invoicesWork},
 		{Name: "ASecondInstallationIsRefusedTheDatabase", Run: (*site).collisionIsRefused},
+		{Name: "APartnersOutageReachesAlertmanager", Run: (*site).outageNotifies},
 	}
 	adoptedSteps = []scenario.Step[*shop]{
 		{Name: "AnAdoptedApplicationRunsWithItsConsoleAndAlerts", Run: (*shop).runsAsAFullUser},
