@@ -279,6 +279,19 @@ groups:
           description: No worker knows the name of a workflow, or has code that fits its history. It waits until one starts that does.
           runbook_url: https://github.com/kesita/platform/blob/main/docs/runbooks/workflow_parked.md
           summary: A workflow is parked
+      - alert: KesitaWorkflowsFailing
+        expr: |
+          # The database applies the service's thresholds, so that the console and kesita doctor agree with this alert.
+          max by (namespace, application, workflow_name) (kesita_failing_workflows{namespace=~".*"}) > 0
+        for: 2m
+        labels:
+          runbook: workflows_failing
+          severity: warning
+          severity_level: "2"
+        annotations:
+          description: Too many recent workflows of one name have failed or are retrying, as when another system is down, a key has expired or a release is bad.
+          runbook_url: https://github.com/kesita/platform/blob/main/docs/runbooks/workflows_failing.md
+          summary: Workflows keep failing
       - alert: KesitaDbosReadiness
         expr: |
           max by (namespace, application, pod, executor_id) (kesita_worker_unready{namespace=~".*"}) > 0

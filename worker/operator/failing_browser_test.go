@@ -29,10 +29,13 @@ func TestIncident_TheFirstPageSaysWhatFailsSinceWhenAndWhatToDo(t *testing.T) {
 		return browser.Ask[string](t, wide, fmt.Sprintf(`[...document.querySelectorAll(%q)].map(e => e.textContent.trim().replace(/\s+/g, ' ')).join('|')`, selector))
 	}
 	look := func(name, path string, showsError bool) {
-		for _, page := range []*browser.Page{wide, phone} {
-			page.Go(t, home+path)
-			page.Keep(t, "incident-"+name)
-			page.Check(t)
+		wide.Go(t, home+path)
+		if name == "errors" || name == "list" || name == "retrying" { // the layout of each template is checked once
+			phone.Go(t, home+path)
+			for _, page := range []*browser.Page{wide, phone} {
+				page.Keep(t, "incident-"+name)
+				page.Check(t)
+			}
 		}
 		require.Equal(t, showsError, strings.Contains(text("html"), "bank is closed"), name)
 		require.Equal(t, showsError, strings.Contains(text(".error"), bankError), "%s: markup stays text", name)
@@ -49,8 +52,8 @@ func TestIncident_TheFirstPageSaysWhatFailsSinceWhenAndWhatToDo(t *testing.T) {
 
 	look("default", "/", false)
 	require.Equal(t, "Workflows named order keep failing", text("h1"))
-	require.Regexp(t, `^It began at \d\d:\d\d:\d\d UTC`, text(".answer p"))
-	require.Regexp(t, `^Now [^|]* 10 failed, 30 retrying.* Step charge fails: \S+ answered 503.* Fix the cause[^|]*$`, text(".cases li"))
+	require.Regexp(t, `^It began at \d\d:\d\d UTC`, text(".answer p"))
+	require.Regexp(t, `^Now [^|]* order fails in step charge .* 10 failed, 30 retrying.* answered 503. Find out why the calls to [^|]*$`, text(".cases li"))
 	s.do(t, strings.TrimPrefix(text(".cases code"), "kesita ")).refused(t, coordination.ExitUsage, "would be retried: 10")
 	require.Regexp(t, `30 retrying in step charge. Try 1 failed, and the next is at `, text("#queues tbody"))
 	require.NotContains(t, text("#queues"), "Empty")

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/coordination"
@@ -56,8 +57,13 @@ func withBank(t *testing.T) func(*shop) {
 // submitMany submits workflows with the IDs prefix-0 and so on, and waits until they have a status.
 func (s *shop) submitMany(t *testing.T, name, prefix string, count int, status string) {
 	t.Helper()
+	client, err := workflow.OpenClient(t.Context(), s.APIURL, s.service.Application, s.service.Version)
+	require.NoError(t, err)
+	api := s.Connect(t, s.APIURL)
 	for i := range count {
-		s.own(t, "workflows", "submit", name, "0", "--id", fmt.Sprint(prefix, "-", i)).ok(t)
+		require.NoError(t, pgx.BeginFunc(t.Context(), api, func(tx pgx.Tx) error {
+			return client.Submit(t.Context(), tx, workflow.Request{Queue: "orders", Workflow: name, ID: fmt.Sprint(prefix, "-", i), Input: 0})
+		}))
 	}
 	s.o.Await(t, fmt.Sprint(count), `select count(*) from dbos.workflow_status where starts_with(workflow_uuid, $1) and status = $2`, prefix, status)
 }
@@ -78,7 +84,7 @@ func TestRetrying_IsShownWithItsStepAndOnlyTheOwnerReadsItsError(t *testing.T) {
 	} {
 		require.Equal(t, want, s.do(t, "workflows --ids --state "+filter).ok(t), filter)
 	}
-	require.JSONEq(t, `"waiting"`, s.do(t, "explain --json pay-0").field(t, "state"))
+	require.JSONEq(t, `"waiting"`, s.do(t, "explain -o json pay-0").field(t, "state"))
 
 	require.Contains(t, run(t, stranger(), s.logins()[:1], "", "explain", "pay-0").ok(t), "needs the owner's login")
 	reader := s.Connect(t, s.ReaderURL)

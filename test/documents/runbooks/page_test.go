@@ -103,6 +103,7 @@ func (n *names) told(out string) string {
 		{`(dial error: dial tcp \S+ connect|failed to write startup message: write failed|failed to (send|write) [a-z ]+): connection (reset by peer|refused)`, "failed to receive message: connection reset by peer"},
 		{`failed: (server closed the connection unexpectedly\n[^\n]*\n[^\n]*|could not (send|receive) [^\n]*|Connection reset by peer\n\s+Is the server running [^\n]*)`, "failed: Connection reset by peer"},
 		{`failed \d+ times`, "failed 2 times"},
+		{`out of stock: \S+`, "out of stock: lamp oil"},
 		// Each executor is the first process of a container of its own.
 		{`(?m)^(\S+(\d) +kesita-\S+ +kesita-.*  )\S+ +\d+$`, "${1}replica-$2  1"},
 		{`\bport \d+`, "port 5432"},

@@ -51,8 +51,8 @@ type matter struct {
 
 	// failed is the name of the workflows, if the case is about failed ones.
 	failed *string
-	// failing is set if the case raises the alert workflows_failing. Its title can be the headline.
-	failing bool
+	// headline is set if the case raises the alert workflows_failing.
+	headline string
 }
 
 // verdict is what the console makes of a cause.

@@ -1,9 +1,11 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +13,12 @@ import (
 	"github.com/kesita/platform/coordination/inspect"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/timing"
+)
+
+// The two parts of the fault that stands in for a service's own error.
+const (
+	ownError = "an error of the service"
+	howToSee = ", which kesita explain shows"
 )
 
 // retry is a row of the overview.
@@ -61,7 +69,7 @@ func beside(fault, errorText string) string {
 	if errorText == "" {
 		return fault
 	}
-	return strings.Replace(fault, ", which kesita explain shows", "", 1)
+	return strings.Replace(fault, howToSee, "", 1)
 }
 
 // failing returns the findings that raise the alert workflows_failing. Their objects are the names of workflows.
@@ -99,46 +107,78 @@ func retrying(groups []journal.RetryGroup) (workflows int64) {
 	return workflows
 }
 
-// incident is the case of one name whose workflows keep failing. Its example stands for the most of them.
-func (r Reading) incident(finding inspect.Finding, f failures) matter {
-	name := finding.Object
-	m := matter{
-		Urgency: now, Service: r.Service, Title: "Workflows named " + short(name) + " keep failing", failing: true,
-		Since: r.Now.Add(-time.Duration(finding.AgeMS) * time.Millisecond), Extent: sentence(finding.Detail),
-	}
-	var most float64
-	consider := func(workflows float64, id, step, fault string) {
-		if workflows <= most {
-			return
-		}
-		why := "its own code fails"
-		if step != "" {
-			why = "step " + short(step) + " fails"
-		}
-		if fault != "" {
-			why += ": " + beside(fault, f.texts[id])
-		}
-		most, m.Workflow, m.Why, m.Error = workflows, &link{r.Service, id}, sentence(why), f.texts[id]
-	}
+// example is a workflow that stands for others with the same step and fault.
+type example struct {
+	id, step, fault string
+	workflows       float64
+}
+
+// mainCauses returns examples of the largest groups of one name's failed and retrying workflows. Either may be zero.
+func (r Reading) mainCauses(name string, since time.Time, f failures) (failed, retried example) {
 	for _, one := range f.reasons {
-		if one.Name == name {
-			consider(failedSince(one, m.Since), one.First, one.Step, one.Fault)
+		if n := failedSince(one, since); one.Name == name && n > failed.workflows {
+			failed = example{one.First, one.Step, cmp.Or(one.Fault, ownError+howToSee), n}
 		}
-	}
-	m.Do = "Fix the cause: check the system that is called and its key, or roll back a new release. "
-	if m.Workflow == nil {
-		m.Do += "Retrying workflows then go on by themselves. This lists them:"
-		m.Command = "kesita workflows --state retrying"
-	} else {
-		m.Do += "Retrying workflows then go on by themselves. This counts those that failed for the main reason, and retries them if you add --yes:"
-		m.Command = inspect.Command("kesita workflows retry --like", m.Workflow.ID)
 	}
 	for _, g := range r.Retries {
 		if g.Name == name {
-			consider(float64(g.Workflows), g.Example, g.Step, g.Fault)
+			return failed, example{g.Example, g.Step, g.Fault, float64(g.Workflows)}
 		}
 	}
+	return failed, example{}
+}
+
+// incident is the case of one name whose workflows keep failing.
+func (r Reading) incident(finding inspect.Finding, f failures) matter {
+	name := short(finding.Object)
+	m := matter{
+		Urgency: now, Service: r.Service, headline: "Workflows named " + name + " keep failing", Title: name + " fails",
+		Since: r.Now.Add(-time.Duration(finding.AgeMS) * time.Millisecond), Extent: sentence(finding.Detail),
+	}
+	failed, retried := r.mainCauses(finding.Object, m.Since, f)
+	cause := failed
+	if retried.workflows > failed.workflows {
+		cause = retried
+	}
+	if cause.workflows == 0 {
+		m.Do, m.Command = "This lists the reasons:", "kesita workflows failures"
+		return m
+	}
+	if cause.step != "" {
+		m.Title += " in step " + short(cause.step)
+	}
+	m.Workflow, m.Error = &link{r.Service, cause.id}, f.texts[cause.id]
+	m.Why, m.Do = text(beside(cause.fault, m.Error))+".", advice(cause.fault)
+	if retried.workflows > 0 {
+		m.Do += " Once that is fixed, the retrying workflows go on by themselves."
+	}
+	// Other failures, such as declined cards, are not offered for a retry.
+	if cause == failed || cause.step == failed.step && cause.fault == failed.fault && !strings.HasPrefix(cause.fault, ownError) {
+		m.Do += " Then retry the failed ones. This counts them, and retries them if you add --yes:"
+		m.Command = inspect.Command("kesita workflows retry --like", failed.id)
+	} else {
+		m.Do, m.Command = m.Do+" This lists them:", "kesita workflows --state retrying"
+	}
 	return m
+}
+
+// failedCall matches the fault of a request to another system.
+var failedCall = regexp.MustCompile(`(?:^|: )(\S+) (?:did not answer|answered (\d+))$`)
+
+// advice says where to look first for the cause of a fault.
+func advice(fault string) string {
+	switch call := failedCall.FindStringSubmatch(fault); {
+	case strings.HasPrefix(fault, "panic: "):
+		return "Roll the release back, or deploy a fix."
+	case call == nil:
+		return "Read the error. If it began with a release, roll back; otherwise check the systems that the workflow calls."
+	case call[2] == "401" || call[2] == "403":
+		return "Check whether the key for " + text(call[1]) + " has expired."
+	case call[2] == "429":
+		return "Slow the queue down, or have the quota at " + text(call[1]) + " raised."
+	default:
+		return "Find out why the calls to " + text(call[1]) + " fail."
+	}
 }
 
 // failedSince estimates how many workflows have failed for a reason since an incident began. Otherwise the ordinary failures of a whole

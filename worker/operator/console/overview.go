@@ -120,8 +120,8 @@ func (o *overview) answer(at time.Time) string {
 	case n[outage] > 0:
 		o.Headline = o.Cases[0].Title
 		tell(urgent-1, "more thing needs you now.", "more things need you now.")
-	case urgent > 0 && o.Cases[0].failing:
-		o.Headline, lead = o.Cases[0].Title, []string{"It began at " + o.Cases[0].Since.UTC().Format(time.TimeOnly) + " UTC, and needs you now."}
+	case urgent > 0 && o.Cases[0].headline != "":
+		o.Headline, lead = o.Cases[0].headline, []string{"It began at " + o.Cases[0].Since.UTC().Format("15:04") + " UTC, and needs you now."}
 		tell(urgent-1, "more thing needs you now.", "more things need you now.")
 	case urgent > 0:
 		o.Headline, lead = counted(urgent, "thing needs you now", "things need you now"), []string{o.Cases[0].Title + "."}
