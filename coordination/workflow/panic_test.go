@@ -57,7 +57,7 @@ func TestPanic_CostsItsWorkflowAnAttemptAndNobodyElseAnything(t *testing.T) {
 		require.Equal(t, "0", s.Steps(t, id), id)
 	}
 	require.Empty(t, s.Order(t, "transaction"))
-	require.Contains(t, s.explain(t, "step").Why, "workflow_panicked")
+	require.Contains(t, s.explain(t, "step").Move, "workflow_panicked")
 	require.Equal(t, "done", s.result(t, "once"))
 	close(gate)
 	require.Equal(t, "done", s.result(t, "neighbour"))
