@@ -174,6 +174,12 @@ func unservedCases() []staged {
 			s.insert(t, s.row(nil, "DELAYED").With("delay_until_epoch_ms", milli(-time.Hour)))
 			s.exec(t, `insert into dbos.operation_outputs (workflow_uuid, function_id, function_name) values ($1, 0, 'DBOS.sleep')`, s.id)
 		}, inspect.CauseSleeping, "it sleeps", "", time.Hour},
+		{"retrying", func(t *testing.T, s scene) {
+			s.executor(t, "live", 0)
+			s.insert(t, s.row(nil, "DELAYED").With("delay_until_epoch_ms", milli(-time.Hour)))
+			s.exec(t, `insert into workflow_coordination.wait (workflow_id, step, step_name, kind, subject, topic, tries)
+				values ($1, 0, 'charge', 'time', $1, '', '{"Begun": 8, "Fault": "bank answered 503"}')`, s.id)
+		}, inspect.CauseRetrying, "step charge pauses after try 8", "", time.Hour},
 		{"message", awaits, inspect.CauseWaitingForMessage, `the topic "paid"`, "", 0},
 		{"event", awaits, inspect.CauseWaitingForEvent, `the event "paid" of workflow an other`, "kesita explain 'an other'", 0},
 		{"child", awaits, inspect.CauseWaitingForChild, "its child an other", "kesita explain 'an other'", 0},
