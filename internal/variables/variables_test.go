@@ -48,6 +48,8 @@ func TestAll_ADefaultHasTheEffectOfAnUnsetVariable(t *testing.T) {
 	w, faults := variables.ReadWorker(environ)
 	require.Empty(t, faults)
 	w.DrainTime, w.SilenceTime = nil, nil // their defaults come from package timing
+	require.Equal(t, variables.Failures{Percent: 25, Minimum: 5, Minutes: 10}, w.Failures, "as in the SQL function failure_settings")
+	w.Failures = variables.Failures{}
 	require.Zero(t, w)
 }
 

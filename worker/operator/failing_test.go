@@ -138,6 +138,7 @@ func TestFailing_NeedsBothThresholdsAndFollowsTheWorkersSettings(t *testing.T) {
 		}
 		return found
 	}
+	require.Equal(t, "(25,5,10,f)", s.o.Text(t, `select workflow_coordination.failure_settings()::text`), "the documented defaults")
 	require.Equal(t, []string{"down 5 2h0m0s"}, failing())
 
 	s.work(t, "KESITA_FAILURE_PERCENT=3", "KESITA_FAILURE_MINIMUM=6", "KESITA_FAILURE_MINUTES=60")
