@@ -69,6 +69,8 @@
 //     release the lease during a step of dbos.Go.
 //   - CurrentAcquisition: that the methods of pgx's pool call Acquire. If that changed, a step that
 //     has only read could be repeated after a fail-over.
+//   - RetryOf: the log message of a failed try, and its goroutine. If that changed, a step that the
+//     SDK retries would be shown as running, and raise no alert until it has failed.
 //
 // The package also has the names under which the SDK stores its own steps and values, such as
 // DBOS.sleep. Kesita's SQL uses the same names, and waits_in_sdk recognises a workflow that waits
