@@ -110,6 +110,15 @@ var admissionSQL string
 //go:embed sql/recovery_needed.sql
 var neededSQL string
 
+//go:embed sql/run_partitions.sql
+var partitionsSQL string
+
+//go:embed sql/run_claim.sql
+var claimSQL string
+
+//go:embed sql/install_triggers.sql
+var triggersSQL string
+
 // Source returns the SQL that defines the journal's functions, triggers and tables, in the order in
 // which it must be executed. Build.Install executes it.
 func Source() []string {
@@ -117,6 +126,6 @@ func Source() []string {
 		beforeUpgradeSQL, catalogSQL, clientSQL, sdkWorkflowsSQL, checkpointSQL, waitSQL, childrenSQL, sdkCallsSQL, replaySQL, mergedSQL, declarationSQL, versionSQL, scheduleSQL,
 		queuesSQL, wakeSQL, waitingClaimsSQL, verdictSQL, takeoverSQL, earlySQL, misfitsSQL, setAsideSQL, straysSQL, quarantineSQL, recordsSQL, retentionSQL,
 		executorsSQL, cancelSQL, retrySQL, prioritySQL, pauseSQL, handoverSQL, rejoinSQL, stopSQL, moveSQL, stepReportsSQL, serviceSQL,
-		reasonsSQL, multixactsSQL, forkSQL, unreadSQL, replaceSQL, admissionSQL, neededSQL, upgradeSQL,
+		reasonsSQL, multixactsSQL, forkSQL, unreadSQL, replaceSQL, neededSQL, partitionsSQL, claimSQL, admissionSQL, triggersSQL, upgradeSQL,
 	}
 }

@@ -44,3 +44,20 @@ func TestMigrate_RestoresEachTriggerOfTheJournal(t *testing.T) {
 		})
 	}
 }
+
+func TestMigrate_ReplacesTheEarlierTriggersOnClaims(t *testing.T) {
+	t.Parallel()
+	c, _ := withQueue(t, configure("", ""))
+	const triggers = `select array(select pg_get_triggerdef(oid) from pg_trigger where not tgisinternal order by 1)`
+	current := one[[]string](t, c.owner, triggers)
+	c.exec(t, `drop function workflow_coordination.decide_claim cascade`)
+	for trigger, function := range map[string]string{
+		"workflow_paused": "skip_paused", "workflow_priority": "yield_to_priority", "workflow_serial": "await_move",
+		"workflow_wanted": "await_handover", "workflow_within_limits": "admit_start",
+	} {
+		c.exec(t, fmt.Sprintf(`create function workflow_coordination.%[2]s() returns trigger language plpgsql as 'begin return null; end';
+			create trigger %[1]s before update on dbos.workflow_status for each row execute function workflow_coordination.%[2]s()`, trigger, function))
+	}
+	c.db.Migrate(t)
+	require.Equal(t, current, one[[]string](t, c.owner, triggers))
+}

@@ -4,7 +4,10 @@ import (
 	"context"
 	_ "embed" // the SQL
 	"fmt"
+	"slices"
 	"time"
+
+	"github.com/kesita/platform/coordination/internal/bulk"
 )
 
 //go:embed sql/recovery_stop.sql
@@ -22,10 +25,20 @@ type Stop struct {
 
 // HandBack puts those of the workflows that this executor has claimed back into their queues, and
 // returns how many that were. They lose no attempt. It skips rows that another session has locked.
+// Each 1000 are one transaction, so some may have been returned before an error.
 func (j *Journal) HandBack(ctx context.Context, s Stop) (returned int, err error) {
-	err = j.control.QueryRow(ctx, runsQueries.Get("hand_back"), j.executor, s.Workflows, s.Quiet, MaxAttempts, ClaimCeiling).Scan(&returned)
-	if err != nil {
-		return 0, fmt.Errorf("hand back workflows: %w", err)
+	quiet := slices.Sorted(slices.Values(s.Quiet))
+	mayWrite := func(id string) bool {
+		_, found := slices.BinarySearch(quiet, id)
+		return !found
+	}
+	for ids := range slices.Chunk(s.Workflows, bulk.BatchSize) {
+		var count int
+		row := j.control.QueryRow(ctx, runsQueries.Get("hand_back"), j.executor, ids, slices.DeleteFunc(slices.Clone(ids), mayWrite), MaxAttempts, ClaimCeiling)
+		if err := row.Scan(&count); err != nil {
+			return returned, fmt.Errorf("hand back workflows: %w", err)
+		}
+		returned += count
 	}
 	return returned, nil
 }

@@ -24,7 +24,7 @@ func (j *Journal) Candidates(ctx context.Context, limit int) (list []uuid.UUID, 
 type Recovery struct {
 	// Outcome is recovered, busy, alive or connected; see recover_executor() in sql/recovery_takeover.sql.
 	Outcome string
-	// Cause is expired, revoked or released. It is meaningful only if Outcome is recovered.
+	// Cause is expired, revoked or released. If Outcome is busy, it is revoked or empty.
 	Cause string
 	// Reenqueued counts the workflows that were put back into their queues.
 	Reenqueued int
@@ -42,8 +42,9 @@ type Recovery struct {
 // locked.
 func (r Recovery) Recovered() bool { return r.Outcome == "recovered" }
 
-// Recover takes over one lost executor. In a single transaction it revokes the lease and moves the
-// pending workflows. judge_claims() in sql/recovery_verdict.sql decides where each one goes.
+// Recover takes over one lost executor. In a single transaction it revokes the lease and moves up to
+// 1000 pending workflows. If it has more, it remains a candidate, and the next call moves the next 1000.
+// judge_claims() in sql/recovery_verdict.sql decides where each one goes.
 func (j *Journal) Recover(ctx context.Context, lost uuid.UUID) (Recovery, error) {
 	return recoverExecutor(ctx, j.control, &j.executor, lost)
 }

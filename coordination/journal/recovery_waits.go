@@ -4,7 +4,11 @@ import (
 	"context"
 	_ "embed" // the SQL
 	"fmt"
+	"maps"
 	"math"
+	"slices"
+
+	"github.com/kesita/platform/coordination/internal/bulk"
 )
 
 //go:embed sql/recovery_waits.sql
@@ -17,13 +21,16 @@ var verdictSQL string
 // lose no attempt if it is lost. waiting has the number of the step in which each of them waits.
 // The reports on the workflows in ended are withdrawn. No workflow may be in both.
 func (j *Journal) NoteWaits(ctx context.Context, waiting map[string]int, ended []string) error {
-	ids, steps := make([]string, 0, len(waiting)+len(ended)), make([]int, 0, len(waiting))
-	for id, step := range waiting {
-		ids, steps = append(ids, id), append(steps, step)
-	}
-	// unnest pads the shorter array with nulls.
-	if _, err := j.control.Exec(ctx, recoveryQueries.Get("note_waits"), j.executor, append(ids, ended...), steps); err != nil {
-		return fmt.Errorf("report waiting workflows: %w", err)
+	for ids := range slices.Chunk(append(slices.Collect(maps.Keys(waiting)), ended...), bulk.BatchSize) {
+		steps := make([]*int, len(ids))
+		for i, id := range ids {
+			if step, waits := waiting[id]; waits {
+				steps[i] = &step
+			}
+		}
+		if _, err := j.control.Exec(ctx, recoveryQueries.Get("note_waits"), j.executor, ids, steps); err != nil {
+			return fmt.Errorf("report waiting workflows: %w", err)
+		}
 	}
 	return nil
 }

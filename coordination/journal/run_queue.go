@@ -15,7 +15,7 @@ type Observation struct {
 	Backlog int64
 	More    bool
 	// Capacity is the number of slots that are free both in the whole queue and in this process. It
-	// is nil if there is no limit.
+	// is nil if there is no limit, and is not counted for a queue in which nothing waits.
 	Capacity *int64
 	// Poll is the queue's polling interval.
 	Poll time.Duration

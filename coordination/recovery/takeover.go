@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/kesita/platform/coordination/event"
+	"github.com/kesita/platform/coordination/internal/bulk"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/loop"
@@ -26,8 +27,9 @@ const scanLimit = 100
 //   - A peer has no session any more. [LostWorkers.WatchPeers] notices that, and calls [LostWorkers.TakeVanished].
 //   - A peer has fallen silent. WatchPeers calls [LostWorkers.TakeSilent].
 //
-// All three end in takeOver, which asks the database to revoke the lease and to put the workflows back into their
-// queues, in one transaction. That is recover_executor in journal/sql/recovery_takeover.sql, which also
+// All three end in takeOver, which asks the database to revoke the lease and to put the first batch of workflows back
+// into their queues, in one transaction. The other batches follow at once.
+// That is recover_executor in journal/sql/recovery_takeover.sql, which also
 // decides who loses an attempt. The conditions for the two early ways are in recovery_early.sql and
 // lease/sql/silence.sql.
 //
@@ -130,7 +132,7 @@ func (l *LostWorkers) scan(ctx context.Context, began time.Time) error {
 		case r.Outcome == connected: // the next scan tries again
 		default:
 			blocked[executor] = cmp.Or(l.blocked[executor], time.Now())
-			l.endFrozenTransactions(ctx, executor, time.Since(blocked[executor]))
+			l.endFrozenTransactions(ctx, executor, time.Since(blocked[executor]), r.Cause != "revoked")
 		}
 	}
 	l.blocked = blocked
@@ -166,7 +168,8 @@ func (l *LostWorkers) takeOver(ctx context.Context, executor uuid.UUID, how meth
 	if r.Recovered() && r.Cause == "expired" {
 		r.Cause = expired
 	}
-	moved := r.Reenqueued + r.Held + len(r.Quarantined)
+	r = l.moveRest(ctx, executor, r)
+	moved := countMoved(r)
 	attrs := []slog.Attr{slog.String("outcome", r.Outcome), slog.String("cause", r.Cause), slog.Int("workflows", moved)}
 	if moved > 0 {
 		attrs = append(attrs, slog.Any("workflow_ids", lazyIDs(func() []string {
@@ -180,6 +183,27 @@ func (l *LostWorkers) takeOver(ctx context.Context, executor uuid.UUID, how meth
 	end(err, attrs...)
 	return r, err
 }
+
+// moveRest moves further batches for as long as they are full, and adds them to the result of the first. After
+// Timing.Scan it leaves the rest to a scan that starts at once, so that the watchdog sees progress and other lost
+// workers get their turn.
+func (l *LostWorkers) moveRest(ctx context.Context, executor uuid.UUID, all journal.Recovery) journal.Recovery {
+	for last, began := all, time.Now(); countMoved(last) == bulk.BatchSize; {
+		if time.Since(began) > l.config.Timing.Scan {
+			l.Wake()
+			break
+		}
+		var err error
+		if last, err = l.config.Journal.Recover(ctx, executor); err != nil && ctx.Err() == nil {
+			l.config.Log.Warn(ctx, event.Recovery, event.ScanFailed, lostID(executor), event.Fault(err))
+		}
+		all.Reenqueued, all.Held = all.Reenqueued+last.Reenqueued, all.Held+last.Held
+		all.Quarantined, all.LastChance = append(all.Quarantined, last.Quarantined...), append(all.LastChance, last.LastChance...)
+	}
+	return all
+}
+
+func countMoved(r journal.Recovery) int { return r.Reenqueued + r.Held + len(r.Quarantined) }
 
 // connected is the outcome of a takeover in an adopted database that found sessions which it could not end.
 const connected = "connected"
@@ -259,7 +283,7 @@ func (l *LostWorkers) takeEarly(ctx context.Context, executor uuid.UUID, how met
 func lostID(executor uuid.UUID) slog.Attr { return slog.String("lost_executor_id", executor.String()) }
 
 func (l *LostWorkers) report(ctx context.Context, reason event.Reason, executor uuid.UUID, r journal.Recovery) {
-	if r.Cause != "expired" && reason != event.PeerVanished && r.Reenqueued+r.Held+len(r.Quarantined)+r.ProbesRemoved == 0 {
+	if r.Cause != "expired" && reason != event.PeerVanished && countMoved(r)+r.ProbesRemoved == 0 {
 		return // its remaining work is locked, or another scan was faster
 	}
 	l.config.Log.Info(ctx, event.Recovery, reason, lostID(executor), slog.String("cause", r.Cause), slog.Int("reenqueued", r.Reenqueued),
@@ -282,10 +306,10 @@ func reasonFor(cause string) event.Reason {
 
 // endFrozenTransactions terminates the sessions of a lost executor that has kept its lease row
 // locked for longer than Timing.Transaction. A frozen process would otherwise keep its work for
-// ever.
-func (l *LostWorkers) endFrozenTransactions(ctx context.Context, executor uuid.UUID, blocked time.Duration) {
+// ever. The takeover is not outstanding if the lock is that of a peer that moves a later batch.
+func (l *LostWorkers) endFrozenTransactions(ctx context.Context, executor uuid.UUID, blocked time.Duration, outstanding bool) {
 	if blocked > l.config.Timing.Transaction {
-		l.endSessions(ctx, executor, true)
+		l.endSessions(ctx, executor, outstanding)
 	}
 }
 

@@ -121,13 +121,6 @@ func TestOpenPerPartition_CountsAWorkflowThatARateHadAdmittedWhenItWakes(t *test
 	s.await(t, "DELAYED", "later")
 }
 
-func TestLimitsOnStarts_AreTheLastTriggerThatCanSkipAClaim(t *testing.T) {
-	t.Parallel()
-	const rowBeforeUpdate = 1 | 2 | 16
-	require.Equal(t, "workflow_within_limits", newSite(t).Text(t,
-		`select max(tgname) from pg_trigger where tgrelid = 'dbos.workflow_status'::regclass and tgtype & $1::integer = $1`, rowBeforeUpdate))
-}
-
 // The workflow is cancelled and resumed while its step runs, so no peer may claim it before its worker has let go.
 func TestLimitsOnStarts_KeepTheHandoverOfAClaimThatTheySkip(t *testing.T) {
 	t.Parallel()

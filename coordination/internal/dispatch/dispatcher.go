@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/kesita/platform/coordination/internal/bulk"
 	"github.com/kesita/platform/coordination/internal/goroutine"
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/timing"
@@ -71,6 +72,10 @@ type session struct {
 }
 
 const sessionKey = "kesita.dispatch"
+
+// largestClaim bounds a poll of a queue without limits, which would claim its whole backlog in one statement. It is
+// several batches, because the SDK's internal queue is polled only once a second, and must keep up with a takeover.
+const largestClaim = 5 * bulk.BatchSize
 
 type runnerKey struct{}
 
@@ -173,7 +178,9 @@ func (d *Dispatcher) TraceQueryStart(ctx context.Context, conn *pgx.Conn, q pgx.
 	if !known {
 		return ctx
 	}
-	s.statement = undocumented.Classify(q.SQL)
+	if s.statement = undocumented.Classify(q.SQL); s.statement == undocumented.Claim {
+		undocumented.ClaimAtMost(q.Args, largestClaim)
+	}
 	switch {
 	case s.statement == undocumented.Outcome:
 		s.ending = true
@@ -188,19 +195,27 @@ func (d *Dispatcher) TraceQueryStart(ctx context.Context, conn *pgx.Conn, q pgx.
 	case s.statement == undocumented.Claim:
 		s.claims = undocumented.Claimed(q.Args)
 	case s.statement.NamesQueue():
-		if queue := undocumented.PolledQueue(q.Args); queue != s.runner.queue {
-			d.name(s.runner, queue)
-		}
-		// Only a poll that counts can collide: without a shared limit the SDK skips the rows that a peer has locked.
-		if s.statement == undocumented.Count && !s.counted && s.runner.round.urgent {
-			d.takeTurn(ctx, conn.PgConn(), s.runner.queue)
-		}
-		s.counted, s.chose = s.counted || s.statement == undocumented.Count, s.chose || s.statement == undocumented.Choose
+		d.notePoll(ctx, conn, s, q)
 	}
 	if s.runner != nil {
 		s.sent = time.Now()
 	}
 	return ctx
+}
+
+// notePoll is called before each statement of a poll that names its queue.
+func (d *Dispatcher) notePoll(ctx context.Context, conn *pgx.Conn, s *session, q pgx.TraceQueryStartData) {
+	if queue := undocumented.PolledQueue(q.Args); queue != s.runner.queue {
+		d.name(s.runner, queue)
+	}
+	// Only a poll that counts can collide: without a shared limit the SDK skips the rows that a peer has locked.
+	if s.statement == undocumented.Count && !s.counted && s.runner.round.urgent {
+		d.takeTurn(ctx, conn.PgConn(), s.runner.queue)
+	}
+	s.counted, s.chose = s.counted || s.statement == undocumented.Count, s.chose || s.statement == undocumented.Choose
+	if s.statement == undocumented.ListPartitions {
+		undocumented.ListPartitionsAs(q.Args, queries.Get("partitions"))
+	}
 }
 
 // noteOutcome tells the runners of a workflow that has run to its end.
@@ -238,7 +253,7 @@ func (d *Dispatcher) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, q pgx.Tr
 	}
 	s.noteTime()
 	s.note(q, over)
-	if over && q.Err == nil && s.counted && !s.chose && s.runner.round.unvisited > 0 {
+	if over && q.Err == nil && s.counted && len(s.claims) == 0 && s.runner.round.unvisited > 0 {
 		s.runner.noteLimit(ctx, conn.PgConn())
 	}
 	if over && q.Err == nil && len(s.claims) > 0 {
@@ -247,7 +262,7 @@ func (d *Dispatcher) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, q pgx.Tr
 	}
 }
 
-// noteLimit is called when a partition had no room. The SDK would try each of the others in a transaction of its own, even
+// noteLimit is called when a partition gave no work. The SDK would try each of the others in a transaction of its own, even
 // if the limit is that of the whole queue. Where the partitions' own limits are the reason, it asks only now and then.
 func (r *runner) noteLimit(ctx context.Context, conn *pgconn.PgConn) {
 	const every = 16

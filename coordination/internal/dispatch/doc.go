@@ -5,6 +5,8 @@
 // connection pool. The gate opens when the database announces work, when a run in this process ends, and in any case once in each polling
 // interval. Notifications are therefore only hints: a lost one costs one polling interval, and never a workflow.
 //
+// In a queue that limits open workflows, the SDK is shown only the partitions that can start work.
+//
 // A queue that is at its limit for this worker does not reach the gate, and gets a longer pause instead; see pauses.
 //
 // Ends does the same for a client that waits for the result of a workflow.

@@ -12,6 +12,13 @@ case when name like 'kesita-probe-%' then polling_interval_sec
 -- statement waits for the peers' polls. The transaction then starts anew, so that its snapshot includes their claims.
 select workflow_coordination.await_turn(%[1]d, %[2]d); commit and chain; select workflow_coordination.keep_turn(%[1]d)
 
+-- name: partitions
+-- Replaces the SDK's list of the partitions of the queue $1; see coordination/journal/sql/run_partitions.sql.
+with own (applies) as materialized (select workflow_coordination.limits_open($1))
+select * from ($original) listed where not (select applies from own)
+union all
+select * from workflow_coordination.startable_partitions($1) where (select applies from own)
+
 -- name: is_queue_full
 select workflow_coordination.is_queue_full($1)
 

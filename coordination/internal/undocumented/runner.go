@@ -88,6 +88,26 @@ func (r intervalRewriter) RewriteQuery(_ context.Context, _ *pgx.Conn, sql strin
 	return strings.ReplaceAll(sql, placeholder, fmt.Sprintf("$%d", len(args))), args, err
 }
 
+// ListPartitionsAs replaces a ListPartitions statement by one in which $original stands for the SDK's. Call it like ReadIntervalAs.
+//
+// It relies on the statement having one column, and the queue as its first argument. If the statement were no longer
+// recognised, the SDK would visit every partition.
+func ListPartitionsAs(args []any, statement string) {
+	if len(args) > 0 {
+		args[0] = listRewriter{args: slices.Clone(args), statement: statement}
+	}
+}
+
+type listRewriter struct {
+	args      []any
+	statement string
+}
+
+// RewriteQuery implements pgx.QueryRewriter.
+func (r listRewriter) RewriteQuery(_ context.Context, _ *pgx.Conn, sql string, _ []any) (string, []any, error) {
+	return strings.Replace(r.statement, "$original", sql, 1), r.args, nil
+}
+
 // SkipPartition returns a context with which the poll of one partition fails before it gets a connection. Return it from
 // pgxpool.AcquireTracer.TraceAcquireStart.
 //

@@ -75,10 +75,13 @@ func Claimed(args []any) []string {
 // ClaimNothing empties the list of workflows in the arguments of a Claim statement. Call it from pgx.QueryTracer.TraceQueryStart.
 //
 // It relies on the SDK starting only the workflows that the statement returns, and on pgx sending the same slice that it showed to the tracer.
-func ClaimNothing(args []any) {
+func ClaimNothing(args []any) { ClaimAtMost(args, 0) }
+
+// ClaimAtMost is like ClaimNothing, but keeps the first workflows of the list, which is in the order of the queue.
+func ClaimAtMost(args []any, most int) {
 	for i, arg := range args {
-		if _, is := arg.([]string); is {
-			args[i] = []string{}
+		if ids, is := arg.([]string); is && len(ids) > most {
+			args[i] = ids[:most]
 		}
 	}
 }

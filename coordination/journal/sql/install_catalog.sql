@@ -61,7 +61,7 @@ begin
     -- update", which fires the update trigger even for a plain insert.
     perform workflow_coordination.spare_empty_updates('dbos.workflow_status', 'workflow_uuid', 'status'),
             workflow_coordination.spare_empty_updates('dbos.workflow_output', 'workflow_uuid', 'workflow_uuid');
-    return added + workflow_coordination.install_claim_counter();
+    return added + cardinality(workflow_coordination.install_triggers('workflow_claim_counter'));
 end
 $$;
 

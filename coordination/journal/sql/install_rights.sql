@@ -108,6 +108,7 @@ begin
                         'read_histories', 'record_steps', 'finish_workflows', 'pause_step', 'await_children',
                         'start_workflow', 'set_event', 'take_answer', 'suspend_workflow', 'attend_notices', 'pass_schedule', 'declare_executor', 'declare_role',
                         'pass_named_schedule', 'define_schedules', 'close_topic', 'search_unread',
+                        'limits_open', 'startable_partitions',
                         'adopt_exhausted', 'take_unsignalled', 'take_unsettled', 'note_settled', 'retire_workflows'))) f
     loop
         execute statement;

@@ -1,17 +1,5 @@
--- Paused queues. A trigger skips their claims, so a pause applies from its commit on, and to
+-- Paused queues. decide_claim skips their claims, so a pause applies from its commit on, and to
 -- workers of every release.
-
--- skip_paused is a trigger that skips the claim of a workflow in a paused queue. This is enough,
--- because the SDK runs only the workflows that its claim statement returned.
-create or replace function workflow_coordination.skip_paused() returns trigger
-language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
-begin
-    if exists (select from workflow_coordination.paused_queue p where p.queue_name = old.queue_name) then
-        return null;
-    end if;
-    return new;
-end
-$$;
 
 -- operator_pause pauses or resumes a queue, and returns whether that changed anything. It returns
 -- null if there is no such queue. A probe's queue counts as unknown, because pausing it would end
@@ -31,14 +19,5 @@ begin
     end if;
     perform workflow_coordination.note_change(1);
     return true;
-end
-$$;
-
-do $$
-begin
-    if not exists (select from pg_trigger t where t.tgrelid = 'dbos.workflow_status'::regclass and t.tgname = 'workflow_paused' and t.tgenabled = 'O') then
-        create or replace trigger workflow_paused before update of status on dbos.workflow_status for each row
-            when (old.status = 'ENQUEUED' and new.status = 'PENDING') execute function workflow_coordination.skip_paused();
-    end if;
 end
 $$;

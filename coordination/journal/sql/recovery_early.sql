@@ -5,7 +5,15 @@
 -- on_last_attempt returns those of the claimed workflows that the loss of their worker would quarantine.
 create or replace function workflow_coordination.on_last_attempt(p_workflows text[], p_max_attempts integer, p_claim_ceiling integer) returns text[]
 language sql stable set search_path = pg_catalog, pg_temp as $$
-    select array(select v.workflow_id from workflow_coordination.assess_claims(p_workflows, null, p_max_attempts, p_claim_ceiling) v
+    -- Few have used more than one attempt or have a refund, and only those need a verdict.
+    with retried as (
+        select id from unnest(p_workflows) id
+         where (select w.recovery_attempts from dbos.workflow_status w where w.workflow_uuid = id)
+               >= least(2, p_max_attempts, p_claim_ceiling)
+            or exists (select from workflow_coordination.takeover t where t.workflow_id = id and t.refund > 0 offset 0)
+    )
+    select array(select v.workflow_id from workflow_coordination.assess_claims(
+                        array(table retried), null, p_max_attempts, p_claim_ceiling) v
                   where v.reason in ('attempts_exhausted', 'claim_ceiling'))
 $$;
 

@@ -31,28 +31,6 @@ begin
 end
 $$;
 
--- await_handover is the trigger that skips a claim while another executor may still write for the
--- workflow, which it may until its lease is revoked. If admit_start may still skip the claim, the former
--- executor must wait too, because the request would be deleted although the workflow stays in its queue.
--- Locks: the row of the handover.
-create or replace function workflow_coordination.await_handover() returns trigger
-language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
-declare
-    former uuid;
-begin
-    select h.executor_id into former from workflow_coordination.handover h where h.workflow_id = old.workflow_uuid;
-    if not found then
-        return new;
-    end if;
-    if (former::text <> new.executor_id or new.rate_limited and workflow_coordination.needs_admission(old.class_name, old.priority, old.queue_name))
-       and exists (select from workflow_coordination.executor e where e.executor_id = former and e.state = 'active') then
-        return null;
-    end if;
-    delete from workflow_coordination.handover h where h.workflow_id = old.workflow_uuid;
-    return new;
-end
-$$;
-
 -- take_handovers locks and returns the workflows that an executor was asked to let go of at least
 -- p_age_ms ago. While they are locked, it cannot claim them again, so every run that it has of them
 -- is an old one. It also deletes the requests to executors that have ended.
@@ -72,21 +50,4 @@ create or replace function workflow_coordination.confirm_handovers(p_executor uu
 language sql security definer set search_path = pg_catalog, pg_temp as $$
     delete from workflow_coordination.handover h
      where h.executor_id = (select executor_id from workflow_coordination.hold_lease(p_executor)) and h.workflow_id = any (p_workflows)
-$$;
-
--- Check for each trigger first, because creating it locks the table.
-do $$
-begin
-    if not exists (select from pg_trigger t where t.tgrelid = 'dbos.workflow_status'::regclass and t.tgname = 'workflow_returned' and t.tgenabled = 'O') then
-        create or replace trigger workflow_returned after update of status on dbos.workflow_status for each row
-            when (new.status = 'ENQUEUED' and old.status not in ('ENQUEUED', 'DELAYED', 'SUSPENDED'))
-            execute function workflow_coordination.request_handover();
-    end if;
-    -- Triggers fire in the order of their names. This one comes after the others that can skip a
-    -- claim, except workflow_within_limits, so that it deletes the request only if the claim is made.
-    if not exists (select from pg_trigger t where t.tgrelid = 'dbos.workflow_status'::regclass and t.tgname = 'workflow_wanted' and t.tgenabled = 'O') then
-        create or replace trigger workflow_wanted before update of status on dbos.workflow_status for each row
-            when (old.status = 'ENQUEUED' and new.status = 'PENDING') execute function workflow_coordination.await_handover();
-    end if;
-end
 $$;

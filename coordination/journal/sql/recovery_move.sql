@@ -58,39 +58,26 @@ begin
 end
 $$;
 
--- await_move is the trigger that keeps a serial queue or partition in order across a move. It skips a claim while
--- an earlier workflow waits that the claiming worker may yet move. That ends when a worker of its own version has
--- claimed it, when it has moved, or when it was found not to fit.
-create or replace function workflow_coordination.await_move() returns trigger
-language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
+-- must_await_move keeps a serial queue or partition in order across a move. It returns whether an earlier workflow
+-- waits that the claiming worker may yet move. That ends when a worker of its own version has claimed it, when it has
+-- moved, or when it was found not to fit. It reads only the rows that the SDK's poll has passed over.
+create or replace function workflow_coordination.must_await_move(p_claim dbos.workflow_status, p_queue dbos.queues)
+returns boolean language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
-    claimer constant uuid := workflow_coordination.executor_of(new.executor_id);
-    serial record;
+    claimer constant uuid := workflow_coordination.executor_of(p_claim.executor_id);
+    kept text[];
 begin
-    select d.kept_versions, q.partition_queue into serial from dbos.queues q, workflow_coordination.declaration d
-     where q.name = old.queue_name and 1 in (q.concurrency, q.partition_concurrency) and d.executor_id = claimer and d.kept_versions is not null;
-    if not found then
-        return new;
+    select d.kept_versions into kept from workflow_coordination.declaration d where d.executor_id = claimer;
+    if kept is null then
+        return false;
     end if;
-    perform from (select * from dbos.workflow_status where not serial.partition_queue
-                  union all select * from dbos.workflow_status where serial.partition_queue and queue_partition_key = old.queue_partition_key) w
-      where w.queue_name = old.queue_name and w.status = 'ENQUEUED' and (w.priority, w.created_at) < (old.priority, old.created_at)
-        and w.application_version <> all (serial.kept_versions || new.application_version) and coalesce(w.application_name, '') in ('', new.application_name)
-        and w.application_version in (select v.name from workflow_coordination.known_versions() v)
-        and not exists (select from workflow_coordination.misfit m where m.workflow_id = w.workflow_uuid and m.executor_id = claimer) limit 1;
-    if not found then
-        return new;
-    end if;
-    return case when workflow_coordination.current_version() is distinct from new.application_version then new end;
-end
-$$;
-
--- Check for the trigger first, because creating it locks the table.
-do $$
-begin
-    if not exists (select from pg_trigger t where t.tgrelid = 'dbos.workflow_status'::regclass and t.tgname = 'workflow_serial' and t.tgenabled = 'O') then
-        create or replace trigger workflow_serial before update of status on dbos.workflow_status for each row
-            when (old.status = 'ENQUEUED' and new.status = 'PENDING') execute function workflow_coordination.await_move();
-    end if;
+    perform from workflow_coordination.waiting_ahead(p_claim, p_queue.partition_queue, null) a
+      where a.version <> all (kept || p_claim.application_version)
+        and coalesce(a.application, '') in ('', p_claim.application_name)
+        and a.version in (select v.name from workflow_coordination.known_versions() v)
+        and not exists (select from workflow_coordination.misfit m
+                         where m.workflow_id = a.id and m.executor_id = claimer offset 0)
+      limit 1;
+    return found and workflow_coordination.current_version() is not distinct from p_claim.application_version;
 end
 $$;

@@ -94,21 +94,3 @@ begin
     perform workflow_coordination.delete_workflows(doomed);
 end
 $$;
-
--- Check for the trigger first, because creating it locks the table. The checkpoints that were written
--- without it are read once.
-do $$
-begin
-    if not exists (select from pg_trigger t where t.tgname = 'workflow_shared_child' and t.tgenabled <> 'D') then
-        create or replace trigger workflow_shared_child after insert on dbos.operation_outputs for each row
-            when (new.child_workflow_id is not null) execute function workflow_coordination.note_sdk_child();
-        insert into workflow_coordination.shared_child
-        select w.workflow_uuid, o.child_workflow_id
-          from dbos.workflow_status w, lateral (select child_workflow_id from dbos.operation_outputs where workflow_uuid = w.workflow_uuid offset 0) o
-         where (w.status in ('ENQUEUED', 'PENDING') or w.status = 'DELAYED' or w.status = 'MAX_RECOVERY_ATTEMPTS_EXCEEDED')
-           and w.class_name is distinct from 'Definition' and o.child_workflow_id is not null
-           and (select c.parent_workflow_id is distinct from w.workflow_uuid from dbos.workflow_status c where c.workflow_uuid = o.child_workflow_id)
-        on conflict do nothing;
-    end if;
-end
-$$;

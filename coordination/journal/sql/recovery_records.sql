@@ -95,18 +95,8 @@ $$;
 create or replace function workflow_coordination.note_deleted() returns trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 begin
-    delete from workflow_coordination.open_workflow o where o.workflow_id = old.workflow_uuid;
+    perform workflow_coordination.free_place(old.workflow_uuid, old.queue_partition_key);
     delete from workflow_coordination.closed_topic c where c.workflow_id = old.workflow_uuid;
     return null;
-end
-$$;
-
--- Check for the trigger first, because creating it locks the table.
-do $$
-begin
-    if not exists (select from pg_trigger t where t.tgrelid = 'dbos.workflow_status'::regclass and t.tgname = 'workflow_deleted' and t.tgenabled = 'O') then
-        create or replace trigger workflow_deleted after delete on dbos.workflow_status for each row
-            when (old.class_name = 'Definition') execute function workflow_coordination.note_deleted();
-    end if;
 end
 $$;

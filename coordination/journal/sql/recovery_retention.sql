@@ -59,12 +59,13 @@ begin
          where case when exists (select from workflow_coordination.shared_child s where s.child_id = i.id offset 0)
                     then not exists (select from workflow_coordination.needed_by(i.id)) else true end));
     -- Once per round, delete the claim counters that are no longer used. A claim in progress keeps
-    -- its row, and a later claim creates the row again.
-    if next_ms is null then -- once a round; a claim under way keeps its row, and one that comes makes it again
+    -- its row, and a later claim creates the row again. Each workflow of the round may have had a
+    -- partition of its own, so the limit is that of many batches.
+    if next_ms is null then
         delete from workflow_coordination.queue_claim c where (c.queue_name, c.partition_key) in (
             select o.queue_name, o.partition_key from workflow_coordination.queue_claim o
              where o.claimed_at < clock_timestamp() - make_interval(secs => p_age_ms / 1000.0)
-             limit p_limit for update skip locked);
+             limit 200 * p_limit for update skip locked);
     end if;
     -- Scans remove only the private queues of their own version, so those of a version without
     -- workers are removed here.

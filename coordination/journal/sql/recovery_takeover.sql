@@ -1,6 +1,6 @@
--- Takeovers. A live worker revokes the lease of a lost one and moves its workflows, in one
--- transaction. A scan calls recovery_candidates to find lost executors, and then recover_executor
--- for each of them.
+-- Takeovers. A live worker revokes the lease of a lost one and moves the first batch of its
+-- workflows, in one transaction. A scan calls recovery_candidates to find lost executors, and then
+-- recover_executor for each of them, until a batch is not full.
 --
 -- Locks are always taken in this order: the caller's lease, the lost executor's lease, the
 -- workflows' rows.
@@ -41,8 +41,8 @@ $$;
 -- takeover:
 --
 --   - those whose lease has expired, or was granted on another server, unless is_spared() says otherwise;
---   - those that have ended but still own pending work or a private queue, because a row was locked
---     during their takeover, or because a frozen process made a late claim.
+--   - those that have ended but still own pending work or a private queue, because their takeover has
+--     further batches or met a locked row, or because a frozen process made a late claim.
 --
 -- They may have any version. A queue's slots are shared by all versions, so the claims of a version
 -- that has no worker left would otherwise keep the others from running.
@@ -83,6 +83,9 @@ $$;
 -- If it exited by itself and named culprits, only those do. None does if it met an outage of the
 -- database. Otherwise the cause is unknown; see assess_claims.
 --
+-- One call moves at most 1000 workflows, the oldest first; package bulk has the same number. The
+-- rest stay pending under the ended lease, where any peer finds them, and are judged by the same facts.
+--
 -- The workflows keep their version, whatever that of the scanner. After a stop, they go to the newest
 -- workers; see recovery_stop.sql.
 --
@@ -95,8 +98,10 @@ create or replace function workflow_coordination.recover_executor(
     p_scanner uuid, p_lost uuid, p_max_attempts integer, p_claim_ceiling integer)
 returns table (outcome text, cause text, reenqueued integer, held integer, quarantined text[], last_chance text[], probes_removed integer)
 language plpgsql security definer set search_path = pg_catalog, pg_temp
-set enable_seqscan = off set enable_hashjoin = off set enable_mergejoin = off set jit = off as $$
+set enable_seqscan = off set enable_hashjoin = off set enable_mergejoin = off set enable_sort = off
+set enable_bitmapscan = off set jit = off as $$
 declare
+    batch_size constant integer := 1000;
     by_owner constant boolean := p_scanner is null and pg_has_role(session_user, current_user, 'USAGE');
     own workflow_coordination.executor;
     lost workflow_coordination.executor;
@@ -113,6 +118,8 @@ begin
        for update skip locked;
     reenqueued := 0; held := 0; quarantined := '{}'; last_chance := '{}'; probes_removed := 0; outcome := 'busy';
     if lost.executor_id is null then
+        select e.state into cause from workflow_coordination.executor e
+         where e.executor_id = p_lost and e.state = 'revoked'; -- a peer is moving a later batch
         return next; return;
     end if;
     cause := lost.state;
@@ -137,8 +144,15 @@ begin
          where w.status = 'PENDING' and w.executor_id = p_lost::text and w.workflow_uuid not in ('', workflow_coordination.probe_queue(p_lost))
            and (w.started_at_epoch_ms is not null or not workflow_coordination.is_set_aside(w.workflow_uuid))
            and w.application_name = lost.application_name
+         order by w.created_at limit batch_size
            for no key update skip locked);
     blamed := case when cause = 'released' or lost.culprits is null and workflow_coordination.met_outage(lost) then '{}' else lost.culprits end;
+    if lost.vanished = 'refunded' then -- it was alive, and the earlier batches have got their attempts back
+        blamed := coalesce(blamed, '{}');
+    elsif cardinality(pending) = batch_size and blamed = '{}' and lost.culprits is null then
+        -- The peer that witnessed the outage may be gone before the next batch.
+        update workflow_coordination.executor e set culprits = '{}' where e.executor_id = p_lost;
+    end if;
     -- A lease that was ended by a guess costs no last attempt. The guess was made only because there
     -- was none to lose, but a write that had been admitted may have changed that since.
     if lost.vanished is not null and blamed is null then

@@ -19,7 +19,8 @@ create table if not exists workflow_coordination.waiting_claim (
 -- The end of a wait needs no report, which a workflow that crashes as it wakes would outrun. The
 -- SDK records the result of a wait before the workflow continues, and the checkpoint of a sleep
 -- holds the time at which it ends. A worker renews its lease several times in each lease length, so
--- one that is lost had stopped within a quarter of that length after its last renewal.
+-- one that is lost had stopped within a quarter of that length after its last renewal. What ends
+-- after the revocation does not count either, however long the batches of the takeover take.
 create or replace function workflow_coordination.is_waiting(p_workflow text) returns boolean
 language plpgsql stable set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 declare
@@ -30,7 +31,8 @@ begin
     if not found or (select w.executor_id from dbos.workflow_status w where w.workflow_uuid = p_workflow) is distinct from report.executor_id::text then
         return false;
     end if;
-    select least(extract(epoch from now()) * 1000, extract(epoch from e.heartbeat_at) * 1000 + e.lease_ms / 4) into stopped_ms
+    select least(extract(epoch from least(now(), e.revoked_at)) * 1000,
+                 extract(epoch from e.heartbeat_at) * 1000 + e.lease_ms / 4) into stopped_ms
       from workflow_coordination.executor e where e.executor_id = report.executor_id;
     return not exists (select from dbos.operation_outputs o
                         where o.workflow_uuid = p_workflow and o.function_id = report.step

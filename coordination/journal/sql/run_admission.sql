@@ -1,14 +1,14 @@
 -- Limits on the start of workflows: a queue's rate, and the number of open workflows in a partition.
 --
 -- The SDK counts only the workflows that are running or have ended, so it would overlook those of
--- package workflow while they wait. A trigger counts them instead, and skips a claim that would
+-- package workflow while they wait. decide_claim counts them instead, and skips a claim that would
 -- exceed a limit. The limits are kept in the SDK's table of queues. The SDK sets rate_limited in each
--- claim from a queue that has one, so no other claim reaches the trigger.
+-- claim from a queue that has one, so no other claim is checked.
 --
 -- The limit on open workflows is stored as a rate for each partition, with a period of 1 ms.
 --
 -- A workflow is admitted once. From then until it ends, the sign bit of its priority is set. It
--- therefore passes the trigger when it wakes, and is claimed before those that are not admitted yet.
+-- therefore passes the limits when it wakes, and is claimed before those that are not admitted yet.
 -- Behind one of those it could wait for ever, because the SDK claims only from the head of a queue.
 
 -- The starts that may still count towards a rate.
@@ -20,6 +20,25 @@ create table if not exists workflow_coordination.recent_start (
     primary key (queue_name, started_ms, start_id)
 );
 
+-- The starts of a queue are numbered in the order of the key, so that two rows tell how many lie between them. Those
+-- from before schema version 11 have no number, and are counted one by one until they expire.
+--
+-- Check for the column first, because adding it locks the table. A claim locks the journal before this table, so the
+-- migration does too. It needs that lock anyway, to drop the earlier triggers.
+do $$
+begin
+    if not exists (select from pg_attribute a
+                    where a.attrelid = 'workflow_coordination.recent_start'::regclass and a.attname = 'number') then
+        if to_regprocedure('workflow_coordination.admit_start()') is not null then
+            lock table dbos.workflow_status;
+        end if;
+        alter table workflow_coordination.recent_start add column number bigint;
+        create index recent_start_partition
+            on workflow_coordination.recent_start (partition_hash, queue_name, started_ms);
+    end if;
+end
+$$;
+
 -- The admitted workflows of the queues that limit them.
 create table if not exists workflow_coordination.open_workflow (
     workflow_id text primary key,
@@ -27,6 +46,30 @@ create table if not exists workflow_coordination.open_workflow (
     partition_hash bigint not null,
     unique (queue_name, partition_hash, workflow_id)
 );
+
+-- starts_since returns how many starts a queue has recorded after a time, and the time of the first. With p_hash, it
+-- counts those of one partition, of which there are no more than the partition's rate allows.
+create or replace function workflow_coordination.starts_since(
+    p_queue text, p_hash bigint, p_after_ms bigint, out starts bigint, out oldest_ms bigint)
+language plpgsql stable set search_path = pg_catalog, pg_temp set enable_sort = off as $$
+declare
+    first_number bigint;
+begin
+    if p_hash is not null then
+        select count(*), min(r.started_ms) into starts, oldest_ms from workflow_coordination.recent_start r
+         where r.partition_hash = p_hash and r.queue_name = p_queue and r.started_ms > p_after_ms;
+        return;
+    end if;
+    select r.number, r.started_ms into first_number, oldest_ms from workflow_coordination.recent_start r
+     where r.queue_name = p_queue and r.started_ms > p_after_ms order by r.started_ms, r.start_id limit 1;
+    select r.number - first_number + 1 into starts from workflow_coordination.recent_start r
+     where r.queue_name = p_queue order by r.started_ms desc, r.start_id desc limit 1;
+    if starts is null then
+        select count(*) into starts from workflow_coordination.recent_start r
+         where r.queue_name = p_queue and r.started_ms > p_after_ms;
+    end if;
+end
+$$;
 
 -- start_limits returns the limits that apply to a start in a partition of a queue. kind is rate,
 -- partition_rate or open. free_ms is when the oldest start that counts towards a rate stops counting.
@@ -46,84 +89,103 @@ begin
         q.partition_rate_limit_max := null;
     end if;
     return query
-    select case when l.partitioned then 'partition_rate' else 'rate' end, l.most, s.starts, s.oldest + l.period_ms
+    select case when l.partitioned then 'partition_rate' else 'rate' end, l.most, own.starts + plain.starts,
+           least(own.oldest_ms, plain.oldest_ms) + l.period_ms
       from (values (q.partition_queue and num_nonnulls(q.partition_concurrency, q.partition_worker_concurrency, q.partition_rate_limit_period_sec) = 0,
                     q.rate_limit_max, (q.rate_limit_period_sec * 1000)::bigint),
                    (true, q.partition_rate_limit_max, (q.partition_rate_limit_period_sec * 1000)::bigint)) l (partitioned, most, period_ms),
-           lateral (select count(*) as starts, min(u.at) as oldest from (
-               select r.started_ms as at from workflow_coordination.recent_start r
-                where r.queue_name = p_queue and r.started_ms > now_ms - l.period_ms and (not l.partitioned or r.partition_hash = hash)
-               union all
-               select w.started_at_epoch_ms from dbos.workflow_status w
-                where w.queue_name = p_queue and w.rate_limited and w.started_at_epoch_ms > now_ms - l.period_ms
-                  and (w.status not in ('ENQUEUED', 'DELAYED') and (not l.partitioned or w.queue_partition_key = p_partition)) is true) u) s
+           workflow_coordination.starts_since(p_queue, case when l.partitioned then hash end, now_ms - l.period_ms) own,
+           lateral (select count(*) as starts, min(w.started_at_epoch_ms) as oldest_ms from dbos.workflow_status w
+                     where w.queue_name = p_queue and w.rate_limited and w.started_at_epoch_ms > now_ms - l.period_ms
+                       and (w.status not in ('ENQUEUED', 'DELAYED')
+                            and (not l.partitioned or w.queue_partition_key = p_partition)) is true) plain
      where l.most is not null;
 end
 $$;
 
--- needs_admission returns whether admit_start may skip the claim of a workflow. A plain DBOS workflow
--- is counted by the SDK, and is checked only if it shares its rate with workflows of package workflow.
-create or replace function workflow_coordination.needs_admission(p_class text, p_priority integer, p_queue text) returns boolean
-language plpgsql stable set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
+-- must_await_room returns whether a limit leaves no room for a claim. A plain DBOS workflow is counted by the SDK, and
+-- is checked only if it shares its rate with workflows of package workflow.
+--
+-- The SDK's statement visits its rows in no particular order, so a claim also waits if the room is needed by
+-- workflows that are ahead of it. count_claim keeps two transactions from using the same room.
+create or replace function workflow_coordination.must_await_room(p_claim dbos.workflow_status, p_queue dbos.queues)
+returns boolean language plpgsql set search_path = pg_catalog, pg_temp as $$
+declare
+    most_ahead constant integer := 1000;
+    own constant boolean := p_claim.class_name is not distinct from 'Definition';
+    room bigint;
 begin
-    if p_class = 'Definition' then
-        return p_priority >= 0;
+    if own and p_claim.priority < 0 or not own and not exists (
+        select from workflow_coordination.recent_start r where r.queue_name = p_queue.name) then
+        return false;
     end if;
-    return exists (select from workflow_coordination.recent_start r where r.queue_name = p_queue);
+    select min(l.allowed - l.used) into room
+      from workflow_coordination.start_limits(p_queue.name, p_claim.queue_partition_key) l
+     where own or l.kind <> 'open';
+    if room between 1 and most_ahead then
+        select room - count(*) into room
+          from workflow_coordination.waiting_ahead(p_claim, p_queue.partition_queue, most_ahead) a
+         where a.priority >= 0 and a.version = p_claim.application_version;
+    end if;
+    return (room <= 0) is true;
 end
 $$;
 
--- admit_start is the trigger for a claim.
---
--- The SDK's statement visits its rows in no particular order, so a claim is also skipped if the room
--- is needed by workflows that are ahead of it. count_claim keeps two transactions from using the same room.
-create or replace function workflow_coordination.admit_start() returns trigger
-language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmapscan = off set jit = off as $$
+-- record_start records a start that counts for p_period_ms, and deletes some that no longer count.
+create or replace function workflow_coordination.record_start(p_queue text, p_hash bigint, p_period_ms bigint)
+returns void language plpgsql set search_path = pg_catalog, pg_temp set enable_sort = off as $$
 declare
     now_ms constant bigint := floor(extract(epoch from clock_timestamp()) * 1000);
-    own constant boolean := old.class_name is not distinct from 'Definition';
-    hash constant bigint := hashtextextended(coalesce(old.queue_partition_key, ''), 0);
-    room record;
-    q dbos.queues;
+    latest workflow_coordination.recent_start;
 begin
-    if old.status <> 'ENQUEUED' then
-        return new;
+    select * into latest from workflow_coordination.recent_start r
+     where r.queue_name = p_queue order by r.started_ms desc, r.start_id desc limit 1;
+    if latest.started_ms > now_ms then -- the clock was set back, and the numbers must stay in order
+        update workflow_coordination.recent_start r set started_ms = now_ms
+         where r.queue_name = p_queue and r.started_ms > now_ms;
     end if;
-    new.rate_limited := not own;
-    if not workflow_coordination.needs_admission(old.class_name, old.priority, old.queue_name) then
-        -- It may have been admitted by a rate, before its queue limited open workflows.
-        insert into workflow_coordination.open_workflow
-        select old.workflow_uuid, k.name, hash from dbos.queues k where own and k.name = old.queue_name and k.partition_rate_limit_period_sec = 0.001
-           and not exists (select from workflow_coordination.open_workflow o where o.workflow_id = old.workflow_uuid);
-        return new;
+    insert into workflow_coordination.recent_start (queue_name, started_ms, partition_hash, number)
+    values (p_queue, now_ms, p_hash, coalesce(latest.number, 0) + 1);
+    delete from workflow_coordination.recent_start where ctid = any (array(
+        select r.ctid from workflow_coordination.recent_start r
+         where r.queue_name = p_queue and r.started_ms <= now_ms - p_period_ms
+         order by r.started_ms, r.start_id limit 10 for update skip locked));
+end
+$$;
+
+-- admit counts a claimed workflow of package workflow towards its queue's limits, and returns its new priority.
+create or replace function workflow_coordination.admit(p_claim dbos.workflow_status, p_queue dbos.queues)
+returns integer language plpgsql set search_path = pg_catalog, pg_temp as $$
+declare
+    hash constant bigint := hashtextextended(coalesce(p_claim.queue_partition_key, ''), 0);
+    limits_open constant boolean := (p_queue.partition_rate_limit_period_sec = 0.001) is true;
+    limits_rate constant boolean := p_queue.rate_limit_max is not null
+                                 or p_queue.partition_rate_limit_max is not null and not limits_open;
+begin
+    if limits_rate and p_claim.priority >= 0 then
+        perform workflow_coordination.record_start(p_queue.name, hash,
+            (greatest(p_queue.rate_limit_period_sec, p_queue.partition_rate_limit_period_sec) * 1000)::bigint);
     end if;
-    select * into q from dbos.queues k where k.name = old.queue_name;
-    select min(l.allowed - l.used) as free, bool_or(l.kind = 'open') as limits_open, bool_or(l.kind <> 'open') as limits_rate into room
-      from workflow_coordination.start_limits(old.queue_name, old.queue_partition_key) l where own or l.kind <> 'open';
-    if room.free is null then
-        return new;
-    elsif room.free <= 0 or room.free = (select count(*) from (
-        select from (select w.priority, w.created_at, w.application_version from dbos.workflow_status w
-                      where not q.partition_queue and w.queue_name = old.queue_name and w.status = 'ENQUEUED'
-                     union all
-                     select w.priority, w.created_at, w.application_version from dbos.workflow_status w
-                      where q.partition_queue and w.queue_name = old.queue_name and w.status = 'ENQUEUED' and w.queue_partition_key = old.queue_partition_key) w
-         where (w.priority between 0 and old.priority - 1 or w.priority = old.priority and w.created_at < old.created_at)
-           and w.application_version = new.application_version limit greatest(room.free, 0)) ahead) then
-        return null;
-    elsif not own then
-        return new;
+    if limits_open then -- also if a rate has admitted it before its queue had this limit
+        insert into workflow_coordination.open_workflow values (p_claim.workflow_uuid, p_queue.name, hash)
+        on conflict do nothing;
     end if;
-    if room.limits_rate then
-        delete from workflow_coordination.recent_start r
-         where r.queue_name = old.queue_name and r.started_ms <= now_ms - (greatest(q.rate_limit_period_sec, q.partition_rate_limit_period_sec) * 1000)::bigint;
-        insert into workflow_coordination.recent_start (queue_name, started_ms, partition_hash) values (old.queue_name, now_ms, hash);
+    return case when limits_rate or limits_open then p_claim.priority | (1 << 31) else p_claim.priority end;
+end
+$$;
+
+-- free_place removes a workflow from the open ones of its partition. It takes the queue from their table, because
+-- the SDK clears or changes that of the workflow.
+create or replace function workflow_coordination.free_place(p_workflow text, p_partition text) returns void
+language plpgsql set search_path = pg_catalog, pg_temp as $$
+declare
+    queue text;
+begin
+    delete from workflow_coordination.open_workflow o where o.workflow_id = p_workflow
+    returning o.queue_name into queue;
+    if found then
+        perform workflow_coordination.mark_partition(queue, p_partition);
     end if;
-    if room.limits_open then
-        insert into workflow_coordination.open_workflow values (old.workflow_uuid, old.queue_name, hash) on conflict do nothing;
-    end if;
-    new.priority := old.priority | (1 << 31);
-    return new;
 end
 $$;
 
@@ -133,7 +195,7 @@ create or replace function workflow_coordination.end_admission() returns trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 begin
     if old.class_name = 'Definition' and new.status in ('SUCCESS', 'ERROR', 'CANCELLED', 'MAX_RECOVERY_ATTEMPTS_EXCEEDED') then
-        delete from workflow_coordination.open_workflow o where o.workflow_id = old.workflow_uuid;
+        perform workflow_coordination.free_place(old.workflow_uuid, old.queue_partition_key);
         new.priority := old.priority & ~(1 << 31);
     end if;
     return new;
@@ -149,33 +211,23 @@ declare
     due record;
 begin
     for due in
-        select distinct on (n.name) n.*, (v.limits -> 'rate')::integer as rate, (v.limits -> 'period')::float8 as period, (v.limits -> 'open')::integer as most_open
-          from (select c.key as name, bool_or(c.value ? 'rate') as had_rate, bool_or(c.value ? 'open') as had_open
-                  from workflow_coordination.queue_limit o, jsonb_each(o.configuration -> 'limits') c where c.value ?| '{rate,open}' group by 1) n,
-               workflow_coordination.executor e join workflow_coordination.queue_limit l using (executor_id)
-               left join workflow_coordination.declaration d using (executor_id), lateral (select l.configuration -> 'limits' -> n.name as limits) v
-         where e.state = 'active' and e.expires_at > clock_timestamp() and v.limits is not null
-         order by n.name, d.earlier is true, l.rank desc
+        select n.name, (n.limits -> 'rate')::integer as rate, (n.limits -> 'period')::float8 as period,
+               (n.limits -> 'open')::integer as most_open
+          from workflow_coordination.newest_limits() n
     loop
+        -- Each worker that has ever launched has a configuration, so they are read only for a queue that differs.
         update dbos.queues q set rate_limit_max = due.rate, rate_limit_period_sec = due.period
-         where q.name = due.name and due.had_rate and (q.rate_limit_max, q.rate_limit_period_sec) is distinct from (due.rate, due.period);
-        update dbos.queues q set partition_rate_limit_max = due.most_open, partition_rate_limit_period_sec = case when due.most_open is not null then 0.001 end
-         where q.name = due.name and due.had_open and q.partition_rate_limit_max is distinct from due.most_open;
+         where q.name = due.name and (q.rate_limit_max, q.rate_limit_period_sec) is distinct from (due.rate, due.period)
+           and exists (select from workflow_coordination.queue_limit o
+                        where o.configuration -> 'limits' -> q.name ? 'rate' offset 0);
+        update dbos.queues q set partition_rate_limit_max = due.most_open,
+               partition_rate_limit_period_sec = case when due.most_open is not null then 0.001 end
+         where q.name = due.name and q.partition_rate_limit_max is distinct from due.most_open
+           and exists (select from workflow_coordination.queue_limit o
+                        where o.configuration -> 'limits' -> q.name ? 'open' offset 0);
+        if found then
+            perform workflow_coordination.search_partitions(due.name, true);
+        end if;
     end loop;
-end
-$$;
-
--- Check for each trigger first, because creating it locks the table. Triggers fire in the order of
--- their names, and no other may skip a claim after workflow_within_limits has counted it.
-do $$
-begin
-    if not exists (select from pg_trigger t where t.tgname = 'workflow_within_limits' and t.tgenabled <> 'D') then
-        create or replace trigger workflow_within_limits before update of status on dbos.workflow_status for each row
-            when (new.rate_limited and new.status = 'PENDING') execute function workflow_coordination.admit_start();
-    end if;
-    if not exists (select from pg_trigger t where t.tgname = 'workflow_admitted' and t.tgenabled <> 'D') then
-        create or replace trigger workflow_admitted before update of status on dbos.workflow_status for each row
-            when (old.priority < 0) execute function workflow_coordination.end_admission();
-    end if;
 end
 $$;

@@ -125,12 +125,3 @@ begin
     return cancelled;
 end
 $$;
-
-do $$
-begin
-    if not exists (select from pg_trigger t where t.tgrelid = 'dbos.workflow_status'::regclass and t.tgname = 'workflow_cancelled' and t.tgenabled = 'O') then
-        create or replace trigger workflow_cancelled after update of status on dbos.workflow_status for each row
-            when ((old.status = 'CANCELLED') <> (new.status = 'CANCELLED')) execute function workflow_coordination.note_cancelled();
-    end if;
-end
-$$;

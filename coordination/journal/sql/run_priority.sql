@@ -1,5 +1,5 @@
 -- Priorities across partitions. The SDK orders each partition by priority, but visits the
--- partitions in random order. A trigger therefore skips a claim that would take a slot which more
+-- partitions in random order. decide_claim therefore skips a claim that would take a slot which more
 -- urgent work needs, and the SDK moves on to the next partition. This applies to workers of every
 -- release.
 --
@@ -26,65 +26,54 @@ begin
 end
 $$;
 
--- yield_to_priority allows a claim if the queue has more free slots than there are more urgent
+-- must_yield_to_priority returns false if the queue has more free slots than there are more urgent
 -- workflows that could use them. One poll can therefore still fill all slots. Work in a full
 -- partition delays nothing.
 --
 -- To keep claims cheap, it examines the partitions of the 200 most urgent workflows. If there are
 -- more, as when one tenant floods the queue, it also examines the first 1000 partitions. Work
 -- beyond these may run out of order.
-create or replace function workflow_coordination.yield_to_priority() returns trigger
-language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmapscan = off
-set enable_sort = off set jit = off as $$
+create or replace function workflow_coordination.must_yield_to_priority(
+    p_claim dbos.workflow_status, p_queue dbos.queues) returns boolean
+language plpgsql set search_path = pg_catalog, pg_temp set enable_sort = off as $$
 declare
     head_size constant integer := 200;
+    places constant integer := p_queue.partition_concurrency;
+    version constant text := p_claim.application_version;
     free bigint;
-    places integer;
     head text[];
     partitions text[];
 begin
-    select q.concurrency, q.partition_concurrency into free, places from dbos.queues q
-     where q.name = old.queue_name and q.partition_rate_limit_max is null and q.partition_worker_concurrency is null
-       and (select l.configuration -> 'limits' ? old.queue_name from workflow_coordination.queue_limit l
-             where l.executor_id = workflow_coordination.executor_of(new.executor_id));
-    if free is null or places is null then
-        return new;
+    if p_queue.concurrency is null or places is null
+       or p_queue.partition_rate_limit_max is not null or p_queue.partition_worker_concurrency is not null
+       or (select l.configuration -> 'limits' ? p_queue.name from workflow_coordination.queue_limit l
+            where l.executor_id = workflow_coordination.executor_of(p_claim.executor_id)) is not true then
+        return false;
     end if;
     head := array(select w.queue_partition_key from dbos.workflow_status w
-                   where w.queue_name = old.queue_name and w.status = 'ENQUEUED' and w.priority < old.priority order by w.priority, w.created_at limit head_size);
+                   where w.queue_name = p_queue.name and w.status = 'ENQUEUED' and w.priority < p_claim.priority
+                   order by w.priority, w.created_at limit head_size);
     if head = '{}' then
-        return new;
+        return false;
     end if;
-    free := greatest(free - (select count(*) from dbos.workflow_status w where w.queue_name = old.queue_name and w.status = 'PENDING'), 1);
+    select greatest(p_queue.concurrency - count(*), 1) into free from dbos.workflow_status w
+     where w.queue_name = p_queue.name and w.status = 'PENDING';
     partitions := array(select distinct unnest(head));
-    if workflow_coordination.count_ahead(old.queue_name, new.application_version, old.priority, partitions, places, free) = free then
-        return null;
+    if workflow_coordination.count_ahead(p_queue.name, version, p_claim.priority, partitions, places, free) = free then
+        return true;
     elsif cardinality(head) < head_size then
-        return new;
+        return false;
     end if;
     partitions := array(
         with recursive part (key) as (
             select ''::text
             union all -- one index probe per partition; without statistics, min() would read the whole queue
             select (select w.queue_partition_key from dbos.workflow_status w
-                     where w.queue_name = old.queue_name and w.status = 'ENQUEUED' and w.queue_partition_key > p.key order by 1 limit 1)
+                     where w.queue_name = p_queue.name and w.status = 'ENQUEUED' and w.queue_partition_key > p.key
+                     order by 1 limit 1)
               from part p where p.key is not null
         )
         (select p.key from part p where p.key <> '' limit 1000) union select unnest(partitions));
-    if workflow_coordination.count_ahead(old.queue_name, new.application_version, old.priority, partitions, places, free) = free then
-        return null;
-    end if;
-    return new;
-end
-$$;
-
--- Check for the trigger first, because creating it locks the table.
-do $$
-begin
-    if not exists (select from pg_trigger t where t.tgrelid = 'dbos.workflow_status'::regclass and t.tgname = 'workflow_priority' and t.tgenabled = 'O') then
-        create or replace trigger workflow_priority before update of status on dbos.workflow_status for each row
-            when (old.status = 'ENQUEUED' and new.status = 'PENDING' and old.priority > 0 and old.queue_partition_key is not null)
-            execute function workflow_coordination.yield_to_priority();
-    end if;
+    return workflow_coordination.count_ahead(p_queue.name, version, p_claim.priority, partitions, places, free) = free;
 end
 $$;

@@ -40,11 +40,22 @@ begin
 end
 $$;
 
--- is_queue_full returns whether a partitioned queue has reached a limit that all its partitions share, so that
--- polling any of them would claim nothing. A queue that has no limit named partition_* applies all limits to each partition.
+-- is_queue_full returns whether a partitioned queue is paused, or has reached a limit that all its partitions share,
+-- so that polling any of them would claim nothing. A queue that has no limit named partition_* applies all limits to
+-- each partition.
 create or replace function workflow_coordination.is_queue_full(p_queue text) returns boolean
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 begin
+    if exists (select from workflow_coordination.paused_queue p where p.queue_name = p_queue) then
+        return true;
+    end if;
+    -- The rate does not apply to a workflow that has been admitted; see run_admission.sql.
+    if exists (select from workflow_coordination.recent_start r where r.queue_name = p_queue)
+       and (select l.used >= l.allowed from workflow_coordination.start_limits(p_queue, null) l where l.kind = 'rate')
+       and not exists (select from dbos.workflow_status w
+                        where w.queue_name = p_queue and w.status = 'ENQUEUED' and w.priority < 0) then
+        return true;
+    end if;
     return exists (
         select from dbos.queues q, workflow_coordination.application a
          where q.name = p_queue and num_nonnulls(q.partition_concurrency, q.partition_worker_concurrency, q.partition_rate_limit_max) > 0
@@ -57,45 +68,49 @@ begin
 end
 $$;
 
--- install_claim_counter adds the trigger to the workflow table if it is missing, and returns 1 if
--- it did. The trigger type 17 means AFTER UPDATE, for each row.
--- Locks: the table, SHARE ROW EXCLUSIVE, if the trigger is missing.
-create or replace function workflow_coordination.install_claim_counter() returns integer
-language plpgsql set search_path = pg_catalog, pg_temp as $$
+-- newest_limits returns, for each queue that a live worker has declared, the limits of the newest such configuration.
+create or replace function workflow_coordination.newest_limits()
+returns table (name text, limits jsonb, per_partition integer)
+language plpgsql set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 begin
-    if exists (select from pg_trigger t where t.tgrelid = 'dbos.workflow_status'::regclass and not t.tgisinternal
-                  and t.tgfoid = 'workflow_coordination.count_claim()'::regprocedure and t.tgtype = 17 and t.tgenabled = 'A') then
-        return 0;
-    end if;
-    create or replace trigger workflow_claim_counter after update on dbos.workflow_status for each row
-        when (old.status = 'ENQUEUED' and new.status = 'PENDING') execute function workflow_coordination.count_claim();
-    alter table dbos.workflow_status enable always trigger workflow_claim_counter;
-    return 1;
+    return query
+    select distinct on (c.key) c.key, c.value, (l.configuration -> 'partitions' ->> c.key)::integer
+      from workflow_coordination.executor e join workflow_coordination.queue_limit l using (executor_id)
+           left join workflow_coordination.declaration d using (executor_id), jsonb_each(l.configuration -> 'limits') c
+     where e.state = 'active' and e.expires_at > clock_timestamp()
+     order by c.key, d.earlier is true, l.rank desc, 3;
 end
 $$;
 
+drop function if exists workflow_coordination.partition_queues();
+
 -- partition_queues sets the limit per partition of each queue that any configuration has ever
 -- partitioned. The newest configuration with a live worker decides, and it may have no such limit.
+--
 -- From a partitioned queue the SDK claims only workflows that have a partition key, so those
--- without one get the key '-'.
-create or replace function workflow_coordination.partition_queues() returns void
+-- without one get the key '-'. No index finds them. So the backlog is searched only if p_thorough
+-- is set, or if there is one at an end of the queue.
+create or replace function workflow_coordination.partition_queues(p_thorough boolean) returns void
 language plpgsql set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 declare
     due record;
 begin
-    for due in
-        select distinct on (n.name) n.name, (l.configuration -> 'partitions' ->> n.name)::integer as places
-          from (select distinct jsonb_object_keys(o.configuration -> 'partitions') as name from workflow_coordination.queue_limit o) n,
-               workflow_coordination.executor e join workflow_coordination.queue_limit l using (executor_id)
-               left join workflow_coordination.declaration d using (executor_id)
-         where e.state = 'active' and e.expires_at > clock_timestamp() and l.configuration -> 'limits' ? n.name
-         order by n.name, d.earlier is true, l.rank desc, places
-    loop
-        update dbos.queues q set partition_concurrency = due.places, partition_queue = due.places is not null
-         where q.name = due.name and q.partition_concurrency is distinct from due.places;
-        update dbos.workflow_status w set queue_partition_key = '-' where due.places is not null and w.workflow_uuid = any (array(
-            select k.workflow_uuid from dbos.workflow_status k where k.status = 'ENQUEUED' and k.queue_name = due.name and k.queue_partition_key is null
+    for due in select * from workflow_coordination.newest_limits() loop
+        update dbos.queues q
+           set partition_concurrency = due.per_partition, partition_queue = due.per_partition is not null
+         where q.name = due.name and q.partition_concurrency is distinct from due.per_partition
+           and exists (select from workflow_coordination.queue_limit o
+                        where o.configuration -> 'partitions' ? q.name offset 0);
+        continue when due.per_partition is null;
+        continue when not p_thorough
+                  and not exists (select from workflow_coordination.partitions_at_ends(due.name) p where p is null);
+        update dbos.workflow_status w set queue_partition_key = '-' where w.workflow_uuid = any (array(
+            select k.workflow_uuid from dbos.workflow_status k
+             where k.status = 'ENQUEUED' and k.queue_name = due.name and k.queue_partition_key is null
              limit 10000 for no key update skip locked));
+        if found then
+            perform workflow_coordination.mark_partition(due.name, '-');
+        end if;
     end loop;
 end
 $$;
@@ -119,6 +134,7 @@ language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
     due record;
     launches boolean;
+    thorough boolean;
 begin
     insert into workflow_coordination.queue_limit (executor_id, configuration, rank)
     select p_executor, own, (select coalesce(min(l.rank) filter (where l.configuration = own), max(l.rank) + 1, 1) from workflow_coordination.queue_limit l)
@@ -128,13 +144,18 @@ begin
      where e.executor_id = p_executor and (e.worker_login = session_user or e.any_login)
        and not exists (select from workflow_coordination.queue_limit l where l.executor_id = p_executor);
     launches := found;
+    -- A worker searches whole backlogs when it launches, and in the last seconds of each ten minutes of its life.
+    thorough := launches or (select extract(epoch from now() - e.registered_at) % 600 > 594
+                               from workflow_coordination.executor e where e.executor_id = p_executor) is true;
     if launches or exists (select from dbos.queues q where coalesce(q.rate_limit_max, q.partition_rate_limit_max) is not null)
        or (select l.configuration @? '$.limits.* ? (@.rate > 0 || @.open > 0)' from workflow_coordination.queue_limit l where l.executor_id = p_executor) then
         perform workflow_coordination.limit_starts();
     end if;
     if launches or exists (select from dbos.queues q where q.partition_queue)
        or (select l.configuration ? 'partitions' from workflow_coordination.queue_limit l where l.executor_id = p_executor) then
-        perform workflow_coordination.partition_queues();
+        perform workflow_coordination.partition_queues(thorough);
+        perform workflow_coordination.search_partitions(q.name, thorough) from dbos.queues q
+          where q.partition_rate_limit_period_sec = 0.001;
     end if;
     for due in
         select n.* from (select distinct on (c.key) c.key as name, coalesce(c.value -> 'global', c.value)::integer as places,
@@ -154,13 +175,26 @@ $$;
 
 drop function if exists workflow_coordination.observe_queues(uuid, text[], bigint), workflow_coordination.head_locked(uuid, text, bigint);
 
--- observe_queues returns a journal.Observation for each name in p_queues. It locks no rows, and
--- reads the pending workflows and the next 1000 of each queue.
+-- runs_in_queue counts the runs of an executor's process that occupy a slot of a queue.
 --
--- p_running lists the runs in the executor's process. A run keeps its slot in the process even if
--- its row is cancelled, resumed or deleted, and such a row no longer shows the queue. So every run
--- counts against this queue, with two exceptions: the only run of a claim from another registered
--- queue, and a run that the SDK started without a queue.
+-- A run keeps its slot in the process even if its row is cancelled, resumed or deleted, and such a
+-- row no longer shows the queue. So every run counts, with two exceptions: the only run of a claim
+-- from another registered queue, and a run that the SDK started without a queue.
+create or replace function workflow_coordination.runs_in_queue(p_executor uuid, p_queue text, p_running text[])
+returns bigint language plpgsql stable set search_path = pg_catalog, pg_temp as $$
+declare
+    others constant text[] := array(select q.name from dbos.queues q where q.name <> p_queue);
+begin
+    return (select coalesce(sum(r.runs), 0) from (select id, count(*) as runs from unnest(p_running) id group by id) r
+             where (select w.status = 'PENDING' and (w.queue_name is null
+                           or r.runs = 1 and w.executor_id = p_executor::text and w.queue_name = any (others))
+                      from dbos.workflow_status w where w.workflow_uuid = r.id) is not true);
+end
+$$;
+
+-- observe_queues returns a journal.Observation for each name in p_queues. p_running lists the runs in
+-- the executor's process. It locks no rows, and reads the next 1000 workflows of each queue. It counts
+-- the used slots only where work waits and a limit is set.
 create or replace function workflow_coordination.observe_queues(p_executor uuid, p_queues text[], p_running text[])
 returns table (queue text, backlog bigint, more boolean, capacity bigint, poll interval)
 language plpgsql stable security definer set search_path = pg_catalog, pg_temp
@@ -170,13 +204,12 @@ declare
 begin
     return query
     select n.name, head.own, head.seen = 1000,
-           least(q.concurrency - (select count(*) from dbos.workflow_status w where w.status = 'PENDING' and w.queue_name = n.name),
-                 q.worker_concurrency - (select count(*) from unnest(p_running) r (id) where not exists (
-                     select from dbos.queues o where o.name <> n.name
-                        and o.name = (select w.queue_name from dbos.workflow_status w where w.workflow_uuid = r.id and w.status = 'PENDING'
-                                         and w.executor_id = p_executor::text and cardinality(array_positions(p_running, r.id)) = 1)
-                     union all
-                     select from dbos.workflow_status w where w.workflow_uuid = r.id and w.status = 'PENDING' and w.queue_name is null)),
+           least(case when head.seen > 0 and q.concurrency is not null then q.concurrency - (
+                     select count(*) from dbos.workflow_status w where w.status = 'PENDING' and w.queue_name = n.name)
+                 end,
+                 case when head.seen > 0 and q.worker_concurrency is not null
+                      then q.worker_concurrency - workflow_coordination.runs_in_queue(p_executor, n.name, p_running)
+                 end,
                  (select 0 from workflow_coordination.paused_queue p where p.queue_name = n.name)),
            make_interval(secs => coalesce(q.polling_interval_sec, 1))
       from workflow_coordination.executor e, unnest(p_queues) n (name) left join dbos.queues q on q.name = n.name, lateral (

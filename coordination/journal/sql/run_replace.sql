@@ -112,19 +112,3 @@ begin
     return new;
 end
 $$;
-
--- Check for each trigger first, because creating it locks the table.
-do $$
-begin
-    if not exists (select from pg_trigger t where t.tgfoid = 'workflow_coordination.replace_at_commit'::regproc) then
-        create constraint trigger replace_at_commit after insert on workflow_coordination.replacement initially deferred for each row
-            execute function workflow_coordination.replace_at_commit();
-    elsif exists (select from pg_trigger t where t.tgname = 'replace_at_commit' and t.tgenabled = 'D') then
-        alter table workflow_coordination.replacement enable trigger replace_at_commit;
-    end if;
-    if not exists (select from pg_trigger t where t.tgname = 'workflow_key' and t.tgenabled <> 'D') then
-        create or replace trigger workflow_key before update of status on dbos.workflow_status for each row
-            when (old.deduplication_id like 'kesita-key/%') execute function workflow_coordination.release_key();
-    end if;
-end
-$$;

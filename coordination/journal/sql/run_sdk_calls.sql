@@ -140,28 +140,3 @@ begin
     return new;
 end
 $$;
-
--- Check for each trigger first, because creating it locks its table.
-do $$
-begin
-    if not exists (select from pg_trigger t where t.tgname = 'workflow_sdk_message' and t.tgenabled <> 'D') then
-        create or replace trigger workflow_sdk_message before insert on dbos.notifications for each row
-            when (new.message_uuid not like 'kesita-moved/%' and new.topic is not null) execute function workflow_coordination.notice_sdk_message();
-    end if;
-    if not exists (select from pg_trigger t where t.tgname = 'workflow_sdk_timer' and t.tgenabled <> 'D') then
-        create or replace trigger workflow_sdk_timer after insert on dbos.operation_outputs for each row
-            when (new.function_name = 'DBOS.sleep') execute function workflow_coordination.notice_sdk_timer();
-    end if;
-    -- notice_end writes a notice for the row's workflow. Here, that wakes the workflows that wait
-    -- for an event set by dbos.SetEvent.
-    if not exists (select from pg_trigger t where t.tgname = 'workflow_event_notice' and t.tgenabled <> 'D') then
-        create or replace trigger workflow_event_notice after insert on dbos.workflow_events for each row
-            execute function workflow_coordination.notice_end();
-    end if;
-    if not exists (select from pg_trigger t where t.tgname = 'workflow_sdk_child' and t.tgenabled <> 'D') then
-        create or replace trigger workflow_sdk_child before insert on dbos.workflow_status for each row
-            when (new.parent_workflow_id is not null and coalesce(new.config_name, '') = '' and new.status in ('ENQUEUED', 'DELAYED'))
-            execute function workflow_coordination.name_sdk_child();
-    end if;
-end
-$$;

@@ -121,15 +121,3 @@ begin
            workflow_coordination.unread_messages(e.workflow_uuid) u;
 end
 $$;
-
--- Check for the trigger first, because creating it locks the table.
-do $$
-begin
-    if not exists (select from pg_trigger t where t.tgfoid = 'workflow_coordination.check_receiver'::regproc) then
-        create constraint trigger check_receiver after insert on workflow_coordination.message initially deferred for each row
-            when (new.step is null) execute function workflow_coordination.check_receiver();
-    elsif exists (select from pg_trigger t where t.tgname = 'check_receiver' and t.tgenabled = 'D') then
-        alter table workflow_coordination.message enable trigger check_receiver;
-    end if;
-end
-$$;

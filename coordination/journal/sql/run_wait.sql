@@ -311,20 +311,3 @@ begin
     return null;
 end
 $$;
-
--- Check for each trigger first, because creating it locks the table.
-do $$
-begin
-    if not exists (select from pg_trigger t where t.tgfoid = 'workflow_coordination.attend_at_commit'::regproc) then
-        create constraint trigger attend_at_commit after insert on workflow_coordination.notice initially deferred for each row
-            when (new.due = '-infinity') execute function workflow_coordination.attend_at_commit();
-    elsif exists (select from pg_trigger t where t.tgname = 'attend_at_commit' and t.tgenabled = 'D') then
-        alter table workflow_coordination.notice enable trigger attend_at_commit;
-    end if;
-    if not exists (select from pg_trigger t where t.tgname = 'workflow_end_notice' and t.tgenabled <> 'D') then
-        create or replace trigger workflow_end_notice after update of status on dbos.workflow_status for each row
-            when (new.class_name = 'Definition' and (new.status = 'CANCELLED' or new.parent_workflow_id is not null and new.status in ('SUCCESS', 'ERROR')))
-            execute function workflow_coordination.notice_end();
-    end if;
-end
-$$;

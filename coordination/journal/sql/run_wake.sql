@@ -22,11 +22,14 @@ begin
 end
 $$;
 
--- announce_work announces enqueued work. It is a deferred trigger, so that an application's open
--- transaction does not hold the lock.
+-- announce_work announces enqueued work, and marks its partition; see run_partitions.sql. It is a
+-- deferred trigger, so that an application's open transaction does not hold the lock.
 create or replace function workflow_coordination.announce_work() returns trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 begin
+    if new.queue_partition_key is not null then
+        perform workflow_coordination.mark_partition(new.queue_name, new.queue_partition_key);
+    end if;
     perform workflow_coordination.announce('kesita_work', new.queue_name, hashtext(new.queue_name));
     return null;
 end
@@ -68,23 +71,5 @@ create or replace function workflow_coordination.keep_turn(p_queue integer) retu
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 begin
     perform pg_try_advisory_xact_lock(1801810294, p_queue), pg_advisory_unlock_all();
-end
-$$;
-
--- Check for each trigger first, because creating it locks the table.
-do $$
-begin
-    if not exists (select from pg_trigger t where t.tgfoid = 'workflow_coordination.announce_work'::regproc) then
-        create constraint trigger announce_work after insert or update of status on dbos.workflow_status initially deferred for each row
-            when (new.status = 'ENQUEUED' and new.queue_name not like 'kesita-probe-%') execute function workflow_coordination.announce_work();
-    elsif exists (select from pg_trigger t where t.tgname = 'announce_work' and t.tgenabled = 'D') then
-        alter table dbos.workflow_status enable trigger announce_work;
-    end if;
-    if not exists (select from pg_trigger t where t.tgfoid = 'workflow_coordination.announce_end'::regproc) then
-        create constraint trigger announce_end after update of status on dbos.workflow_status initially deferred for each row
-            when (new.status in ('SUCCESS', 'ERROR', 'CANCELLED')) execute function workflow_coordination.announce_end();
-    elsif exists (select from pg_trigger t where t.tgname = 'announce_end' and t.tgenabled = 'D') then
-        alter table dbos.workflow_status enable trigger announce_end;
-    end if;
 end
 $$;
