@@ -52,6 +52,7 @@ type source struct {
 	flight              singleflight.Group
 	last                atomic.Pointer[Reading]
 	lastFailures        atomic.Pointer[failures]
+	lastDemand          atomic.Pointer[demand]
 	labels              labels
 }
 

@@ -107,3 +107,12 @@ func TestScaling_AnswersNoNumberThatItDoesNotKnow(t *testing.T) {
 	require.Equal(t, http.StatusServiceUnavailable, askAsScaler(t, options, "/scaling/shop").Code)
 	require.Contains(t, askAsScaler(t, options, "/metrics").Body.String(), `kesita_database_up{service="shop"} 0`)
 }
+
+// The checks of the overview read the moves of each waiting workflow.
+func TestScaling_DoesNotRunTheChecksOfTheOverview(t *testing.T) {
+	t.Parallel()
+	s := newScene(t)
+	s.add(inQueue("orders", "waiting"))
+	s.exec(`alter table workflow_coordination.takeover rename to unreadable`)
+	require.Equal(t, "{\"workers\":1}\n", askAsScaler(t, s.options(), "/scaling/shop").Body.String())
+}
