@@ -121,7 +121,12 @@ verify: ## test a release in the simulation of Azure or, with ARM_* set, in your
 
 .PHONY: bench
 bench:
+ifdef LONG
+	@go test -tags=integration,nightly -v -run '^$$' -bench LongRun -benchtime 1x -timeout 12h ./test/bench \
+		-workflows $(LONG) $(if $(KILL),-kill $(KILL))
+else
 	@go test -tags=integration -v -run '^$$' -bench '$(or $(ONLY),.)' -benchtime 1x -timeout 60m -p 1 ./test/bench ./worker/operator/console
+endif
 
 # The scanner uses the checks that are built into its release, and downloads none.
 .PHONY: scan

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -14,13 +15,16 @@ import (
 	"github.com/kesita/platform/worker/app"
 )
 
-// kesita is app.Main with no setting but the database, the address and the concurrency.
+// kesita is app.Main with no setting but the database, the address and the concurrency. The long run also sets the retention.
 func kesita(transactions bool) engine {
 	return engine{
 		work: func(ctx context.Context, url string, concurrency int) {
 			service := app.Service{
 				Application: application, Version: version, Schema: "shop", Queues: []string{queue},
 				Register: func(_ context.Context, w *app.Worker) error { register(w, transactions); return nil },
+			}
+			if period := os.Getenv("KEEP_FINISHED"); period != "" {
+				service.Retention = must(time.ParseDuration(period))
 			}
 			environ := []string{"DATABASE_URL=" + url, "HTTP_ADDRESS=127.0.0.1:0", fmt.Sprint("QUEUE_CONCURRENCY=", concurrency)}
 			os.Exit(app.Main(ctx, service, nil, environ, io.Discard, os.Stderr))
