@@ -89,10 +89,10 @@ func TestTheInnocentReturnAndOnlyThePoisonIsQuarantined(t *testing.T) {
 			scanner, lost := c.scanner(t), c.executor(t, "expired")
 			journaltest.Backlog(t, c.owner, lost, fixture.Application, c.version, "innocent", want.innocent)
 			if want.quarantined != "" {
-				c.insert(t, c.pending("poison", lost))
+				c.insert(t, c.pending("poison", lost).With("created_at", time.Now().Add(time.Hour).UnixMilli()))
 			}
 			c.exec(t, `update dbos.workflow_status set recovery_attempts = 2`)
-			c.recover(t, scanner, lost)
+			c.recoverAll(t, scanner, lost)
 			scans, deaths := 0, 2
 			for ; len(c.nextGroup(t, scanner)) > 0; scans++ {
 				worker := c.executor(t, "expired")
