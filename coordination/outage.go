@@ -35,7 +35,7 @@ func (r *Runtime) checkRuns(ctx context.Context, tx pgx.Tx, change lease.Change)
 	for _, id := range slices.Concat(lost, runs.Discarded) {
 		if id != r.journal.ProbeQueue() && !r.fence.Latest(id).Ended() {
 			discarded++
-			r.letGo(id)
+			r.endRun(id)
 			go r.returnDropped(id)
 		}
 	}

@@ -128,12 +128,12 @@ func (r *Runtime) newHandovers() *loop.Loop {
 	// For one polling interval the workflow is left to this process. Before DBOS 1.6, a run that is
 	// still in its step then simply goes on, as it does without Kesita.
 	return loop.New(loop.Every(t.Summary), loop.Lasting(r.log, "handovers", t.Blind(), func(ctx context.Context) error {
-		return r.journal.HandOver(ctx, t.QueuePoll, r.letGo)
+		return r.journal.HandOver(ctx, t.QueuePoll, r.endRun)
 	}))
 }
 
-// letGo ends this process's run of a workflow, and reports whether it can no longer write.
-func (r *Runtime) letGo(workflowID string) (quiet bool) {
+// endRun ends this process's run of a workflow, and reports whether it can no longer write.
+func (r *Runtime) endRun(workflowID string) (quiet bool) {
 	r.runs.surrender(workflowID)
 	run := r.fence.Latest(workflowID)
 	if run == nil {

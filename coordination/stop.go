@@ -197,7 +197,7 @@ func (r *Runtime) sortClaims(claims []journal.Claim) (leaving, idle []string) {
 		case at == plain.Held && isManaged:
 			leaving = append(leaving, id)
 		case at == plain.Held:
-			r.letGo(id)
+			r.endRun(id)
 		}
 	}
 	return leaving, idle
@@ -210,7 +210,7 @@ func (r *Runtime) handBack(ctx context.Context, workflowIDs []string) (stop jour
 	}
 	stop = journal.Stop{Workflows: workflowIDs, CutOff: r.isStopping()}
 	for _, id := range workflowIDs {
-		if r.letGo(id) {
+		if r.endRun(id) {
 			stop.Quiet = append(stop.Quiet, id)
 		}
 	}

@@ -21,7 +21,7 @@ func (r *Runtime) endIdleRuns(ctx context.Context) bool {
 	defer cancel()
 	active := r.runs.Active()
 	for id := range active {
-		r.letGo(id)
+		r.endRun(id)
 	}
 	for id := range active {
 		if run := r.fence.Latest(id); run != nil {

@@ -27,16 +27,16 @@ func (j *Journal) AcceptHandovers(ctx context.Context) error {
 }
 
 // HandOver lets other workers claim the workflows that this executor ran last, and that have been
-// back in their queues for at least age. It calls letGo for each of them, which must end the
+// back in their queues for at least age. It calls endRun for each of them, which must end the
 // workflow's run in this process and report whether it can no longer write. If it still can, the
 // workflow is left for a later call.
-func (j *Journal) HandOver(ctx context.Context, age time.Duration, letGo func(workflowID string) (quiet bool)) error {
+func (j *Journal) HandOver(ctx context.Context, age time.Duration, endRun func(workflowID string) (quiet bool)) error {
 	err := pgx.BeginFunc(ctx, j.control, func(tx pgx.Tx) error {
 		var ids []string
 		if err := tx.QueryRow(ctx, runsQueries.Get("take_handovers"), j.executor, age.Milliseconds()).Scan(&ids); err != nil {
 			return err
 		}
-		if ids = slices.DeleteFunc(ids, func(id string) bool { return !letGo(id) }); len(ids) == 0 {
+		if ids = slices.DeleteFunc(ids, func(id string) bool { return !endRun(id) }); len(ids) == 0 {
 			return nil
 		}
 		_, err := tx.Exec(ctx, runsQueries.Get("confirm_handovers"), j.executor, ids)

@@ -81,7 +81,8 @@ func (b *Batching) QueryRow(ctx context.Context, sql string, args ...any) pgx.Ro
 			b.send(ctx, own.calls)
 			close(own.ended)
 		}
-		if <-own.ended; !c.answered {
+		<-own.ended
+		if !c.answered {
 			b.sendAlone(ctx, c)
 		}
 		return c.err

@@ -72,7 +72,7 @@ type Lease struct {
 	// checkTurn has room for one value, which the caller of CheckShared whose turn it is puts there.
 	checkTurn chan struct{}
 
-	visits singleflight.Group
+	newServerRenewals singleflight.Group
 
 	// renewMu serialises renewals and guards the fields down to closed. It is held during network calls, so
 	// only renewals and the end of the executor may wait for it.
@@ -119,7 +119,7 @@ func Acquire(ctx context.Context, config Config) (*Lease, error) {
 		return nil, fmt.Errorf("register executor: %w", err)
 	}
 	l.sent, l.gate, l.awaySince = sent, admission.Of(o.ExecutorID), config.AwaySince
-	holder := admission.Holder{Visit: l.visit}
+	holder := admission.Holder{RenewOnNewServer: l.renewOnNewServer}
 	if adopted {
 		holder.Control = config.Control
 	}

@@ -27,7 +27,7 @@ type Change struct {
 func (l *Lease) rejoin(ctx context.Context, conn *pgx.Conn) (expires *time.Time, err error) {
 	before, server := l.server, l.reached
 	if server != before {
-		l.gate.Leave(server)
+		l.gate.SuspendWrites(server)
 	}
 	var away *int64
 	if since := l.awaySince; !since.IsZero() || server != before {
@@ -62,7 +62,7 @@ func (l *Lease) rejoin(ctx context.Context, conn *pgx.Conn) (expires *time.Time,
 		return nil, fmt.Errorf("rejoin: %w", err)
 	}
 	l.server, l.mark, l.awaySince = server, mark, time.Time{}
-	l.gate.Arrive(server)
+	l.gate.AllowWritesTo(server)
 	return expires, nil
 }
 
@@ -74,13 +74,13 @@ func timeSince(t time.Time) time.Duration {
 	return time.Since(t)
 }
 
-// visit implements admission.Holder.Visit. Sessions that arrive together share one attempt, and a server on which it
+// renewOnNewServer implements admission.Holder.RenewOnNewServer. Sessions that arrive together share one attempt, and a server on which it
 // fails is not tried again for Timing.LeaseCheckRetry.
-func (l *Lease) visit(ctx context.Context, server admission.Server) {
+func (l *Lease) renewOnNewServer(ctx context.Context, server admission.Server) {
 	if l.config.Connection == nil { // the lease is never renewed
 		return
 	}
-	done := l.visits.DoChan(server.Started+server.Reset, func() (any, error) {
+	done := l.newServerRenewals.DoChan(server.Started+server.Reset, func() (any, error) {
 		l.renewMu.Lock()
 		defer l.renewMu.Unlock()
 		if l.closed || l.gate.Server() == server || l.reached == server && time.Since(l.attempted) < l.config.Timing.LeaseCheckRetry {

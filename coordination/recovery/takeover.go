@@ -153,20 +153,20 @@ func (l *LostWorkers) endBlockers(ctx context.Context) error {
 	return err
 }
 
-// method is one of the journal's ways to take over an executor.
-type method func(context.Context, uuid.UUID) (journal.Recovery, error)
+// revokeFunc is one of the journal's ways to take over an executor.
+type revokeFunc func(context.Context, uuid.UUID) (journal.Recovery, error)
 
-// takeOver takes over one executor, and reports it to the observer as an activity. expired is the cause to report if
+// takeOver takes over one executor, and reports it to the observer as an activity. causeIfExpired is reported if
 // the lease had run out.
-func (l *LostWorkers) takeOver(ctx context.Context, executor uuid.UUID, how method, expired string) (journal.Recovery, error) {
+func (l *LostWorkers) takeOver(ctx context.Context, executor uuid.UUID, revoke revokeFunc, causeIfExpired string) (journal.Recovery, error) {
 	const maxTracedIDs = 100 // trace collectors reject spans that are too large
 	ctx, end := l.config.Log.Begin(ctx, event.Takeover, lostID(executor))
-	r, err := how(ctx, executor)
+	r, err := revoke(ctx, executor)
 	if r.Outcome == connected {
 		r, err = l.disconnect(ctx, executor, r)
 	}
 	if r.Recovered() && r.Cause == "expired" {
-		r.Cause = expired
+		r.Cause = causeIfExpired
 	}
 	r = l.moveRest(ctx, executor, r)
 	moved := countMoved(r)
@@ -267,8 +267,8 @@ func (l *LostWorkers) TakeSilent(ctx context.Context, executor uuid.UUID) {
 
 // takeEarly is takeOver for an executor whose lease is ended by a guess. It reports whether there is
 // no point in trying again.
-func (l *LostWorkers) takeEarly(ctx context.Context, executor uuid.UUID, how method) (over bool) {
-	r, err := l.takeOver(ctx, executor, how, "vanished") // the database expires the lease first, so it reports "expired"
+func (l *LostWorkers) takeEarly(ctx context.Context, executor uuid.UUID, revoke revokeFunc) (over bool) {
+	r, err := l.takeOver(ctx, executor, revoke, "vanished") // the database expires the lease first, so it reports "expired"
 	switch {
 	case r.Recovered() && r.Cause == "vanished":
 		l.report(ctx, event.PeerVanished, executor, r)

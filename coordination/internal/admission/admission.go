@@ -54,8 +54,8 @@ type Holder struct {
 	// Control is a pool of the executor whose login may call all functions of the coordination schema. It is nil if
 	// triggers fence the database, so that no session needs to be recorded.
 	Control *pgxpool.Pool
-	// Visit tries to move the lease to a server that a session has reached. If that succeeds, it has called Gate.Arrive.
-	Visit func(ctx context.Context, server Server)
+	// RenewOnNewServer tries to move the lease to a server that a session has reached. If that succeeds, it has called Gate.AllowWritesTo.
+	RenewOnNewServer func(ctx context.Context, server Server)
 }
 
 // gates has the gate of each executor for as long as a lease, a pool or a connection refers to it.
@@ -88,7 +88,7 @@ func forget(executor uuid.UUID) {
 // Open begins the admissions, once the executor has its lease on server. Sessions that are already open are admitted
 // before their next use.
 func (g *Gate) Open(holder Holder, server Server) {
-	g.Arrive(server)
+	g.AllowWritesTo(server)
 	g.holder.Store(&holder)
 }
 
@@ -170,10 +170,10 @@ func (s *session) admit(ctx context.Context, conn *pgconn.PgConn) error {
 		return nil
 	}
 	server, err := Identify(ctx, conn)
-	if err == nil && !s.gate.enter(s, server, conn.Conn()) {
-		s.gate.holder.Load().Visit(ctx, server)
+	if err == nil && !s.gate.trackSession(s, server, conn.Conn()) {
+		s.gate.holder.Load().RenewOnNewServer(ctx, server)
 	}
-	if server != (Server{}) && !s.gate.enter(s, server, conn.Conn()) && err == nil {
+	if server != (Server{}) && !s.gate.trackSession(s, server, conn.Conn()) && err == nil {
 		err = errUnchecked
 	}
 	if err == nil {

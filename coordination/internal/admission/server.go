@@ -29,16 +29,16 @@ func Identify(ctx context.Context, conn *pgconn.PgConn) (Server, error) {
 	return server, nil
 }
 
-// Server returns the server to which the executor's sessions may write. It is zero between Leave and Arrive.
+// Server returns the server to which the executor's sessions may write. It is zero between SuspendWrites and AllowWritesTo.
 func (g *Gate) Server() Server {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.server
 }
 
-// Leave admits no more sessions, and closes the connections to any server that was not started at the same time as next.
+// SuspendWrites admits no more sessions, and closes the connections to any server that was not started at the same time as next.
 // A former primary may hang, or may still accept writes that its successor never gets.
-func (g *Gate) Leave(next Server) {
+func (g *Gate) SuspendWrites(next Server) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.server = Server{}
@@ -65,16 +65,16 @@ func (s *session) closeSocket() error {
 	return s.socket.Close()
 }
 
-// Arrive lets sessions write to a server. It closes those that wait on another one, where each write would fail.
-func (g *Gate) Arrive(server Server) {
+// AllowWritesTo lets sessions write to a server. It closes those that wait on another one, where each write would fail.
+func (g *Gate) AllowWritesTo(server Server) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.server = server
 	g.closeOthers(server)
 }
 
-// enter remembers a session for Leave and Arrive, and reports whether its server is the one that may be written to.
-func (g *Gate) enter(s *session, server Server, socket net.Conn) bool {
+// trackSession remembers a session for SuspendWrites and AllowWritesTo, and reports whether its server is the one that may be written to.
+func (g *Gate) trackSession(s *session, server Server, socket net.Conn) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if s.socket == nil {

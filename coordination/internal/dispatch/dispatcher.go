@@ -257,7 +257,7 @@ func (d *Dispatcher) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, q pgx.Tr
 		s.runner.noteLimit(ctx, conn.PgConn())
 	}
 	if over && q.Err == nil && len(s.claims) > 0 {
-		d.awaitDepartures(ctx, s.claims)
+		d.awaitEarlierRuns(ctx, s.claims)
 		s.runner.arrivals.expect(s.claims)
 	}
 }
@@ -266,11 +266,11 @@ func (d *Dispatcher) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, q pgx.Tr
 // if the limit is that of the whole queue. Where the partitions' own limits are the reason, it asks only now and then.
 func (r *runner) noteLimit(ctx context.Context, conn *pgconn.PgConn) {
 	const every = 16
-	if r.round.limited%every == 0 {
+	if r.round.fullPartitions%every == 0 {
 		result := conn.ExecParams(ctx, queries.Get("is_queue_full"), [][]byte{[]byte(r.queue)}, nil, nil, nil).Read()
 		r.round.full = result.Err == nil && string(result.Rows[0][0]) == "t"
 	}
-	r.round.limited++
+	r.round.fullPartitions++
 }
 
 // noteTime measures the poll's search. A poll that found the queue full has searched less, and says nothing about the next one.
@@ -305,7 +305,9 @@ func (s *session) note(q pgx.TraceQueryEndData, over bool) {
 	case s.statement == undocumented.Choose && !r.partitioned():
 		r.empty = rows == 0
 	case s.statement == undocumented.Claim && (rows > 0 || r.miscounted): // either way, the next poll follows at once
-		r.claimed, r.claims, r.limited = true, r.claims+rows, 0
+		r.claimed = true
+		r.claims += rows
+		r.fullPartitions = 0
 	case s.statement == undocumented.Claim: // the queue is paused, or the places are for a better priority
 		s.claims = nil
 		r.full = !r.partitioned()
@@ -321,9 +323,9 @@ func collided(err error) bool {
 	return refused && (pg.Code == serializationFailure || pg.Code == lockNotAvailable)
 }
 
-// awaitDepartures gives earlier runs of the claimed workflows a moment to leave this process. A workflow can be woken and claimed again
+// awaitEarlierRuns gives earlier runs of the claimed workflows a moment to leave this process. A workflow can be woken and claimed again
 // while the goroutine of its last run is still ending, and the SDK would drop that claim.
-func (d *Dispatcher) awaitDepartures(ctx context.Context, claims []string) {
+func (d *Dispatcher) awaitEarlierRuns(ctx context.Context, claims []string) {
 	claimed := func(id string) bool { return slices.Contains(claims, id) }
 	for began := time.Now(); time.Since(began) < timing.TurnWait && slices.ContainsFunc(d.config.Running(), claimed); {
 		select {

@@ -26,8 +26,8 @@ type round struct {
 	claimed, empty, full, contended bool
 	// partitions is how many partitions it listed, and unvisited how many of those it has not polled yet.
 	partitions, unvisited int
-	// limited counts the partitions that had no room, since the last claim.
-	limited int
+	// fullPartitions counts the partitions that had no room, since the last claim.
+	fullPartitions int
 	// urgent says that it did not wait for the polling interval, so peers are probably polling at the same moment.
 	urgent bool
 	// miscounted says that the SDK may have left a run out when it counted them for this poll.

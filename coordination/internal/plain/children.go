@@ -10,12 +10,12 @@ func (r *Runs) starts(parent *run, workflowID string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	// From DBOS 1.6 on, Has reads the whole list of runs, so it is not asked about a new workflow.
-	_, surrendered := r.surrendered[workflowID]
-	known := surrendered || r.parents[workflowID] != nil || r.config.Fence.Latest(workflowID) != nil
+	_, handedOver := r.handedOver[workflowID]
+	known := handedOver || r.parents[workflowID] != nil || r.config.Fence.Latest(workflowID) != nil
 	if known && r.sdk.Load().Has(workflowID) {
 		return // the SDK will only return a handle
 	}
-	delete(r.surrendered, workflowID)
+	delete(r.handedOver, workflowID)
 	r.forgetParent(workflowID)
 	if parent == nil {
 		return
@@ -73,13 +73,13 @@ func (r *Runs) discardChild(workflowID string) {
 	}
 	// It has not used the database yet, so a record stands in for it until it does.
 	r.mu.Lock()
-	leaving := len(r.leaving[workflowID]) > 0
+	unreturned := len(r.unreturned[workflowID]) > 0
 	r.mu.Unlock()
-	if !leaving {
+	if !unreturned {
 		r.Surrender(workflowID)
 		unseen := &run{workflowID: workflowID, standsIn: true}
 		unseen.fence = r.config.Fence.Begin(workflowID, nil)
 		unseen.fence.End()
-		r.dismiss(unseen)
+		r.onFenceEnded(unseen)
 	}
 }

@@ -13,14 +13,14 @@ import (
 	"github.com/kesita/platform/coordination/timing"
 )
 
-// departure is the state of a discarded run whose function was still running.
-type departure struct {
+// pendingReturn is the state of a discarded run whose function was still running.
+type pendingReturn struct {
 	// listing is the SDK's record of the run, which lasts until the function has returned.
 	listing undocumented.Listed
-	// left is closed when the SDK has finished with the run, except for awaiting the outcome of a
+	// done is closed when the SDK has finished with the run, except for awaiting the outcome of a
 	// later one.
-	left  chan struct{}
-	leave func()
+	done     chan struct{}
+	markDone func()
 
 	// Runs.mu guards the fields below.
 
@@ -31,13 +31,13 @@ type departure struct {
 	cleanUps []func()
 }
 
-func (d *departure) cleanUp() {
+func (d *pendingReturn) cleanUp() {
 	for _, cleanUp := range d.cleanUps {
 		cleanUp()
 	}
 }
 
-type setback struct {
+type requeuePause struct {
 	// pause is how long the workflow waited before it went back to its queue.
 	pause time.Duration
 	at    time.Time
@@ -52,48 +52,48 @@ func (r *Runs) discard(ctx context.Context, own *run, cause error) {
 	r.config.Log.Warn(ctx, event.Workflow, event.Infrastructure, slog.String("workflow_id", own.workflowID), event.Fault(cause))
 }
 
-// dismiss is called once when the fence of a run is ended. If the run's function has already
+// onFenceEnded is called once when the fence of a run is ended. If the run's function has already
 // returned, its outcome stands, and the fence alone deals with the goroutines that it left behind.
-func (r *Runs) dismiss(own *run) {
+func (r *Runs) onFenceEnded(own *run) {
 	if own.token == "" && own.fence.Superseded() {
 		return // this SDK runs a workflow only once at a time, so the listing would be the later run's
 	}
 	anchor := own.anchor.Value()
 	if listing, running := r.sdk.Load().Find(own.workflowID, own.token); running {
-		r.depart(own, listing, anchor)
+		r.watchForReturn(own, listing, anchor)
 	}
 }
 
-// depart starts to wait for the end of a discarded run. The SDK stops referring to a run's context
+// watchForReturn starts to wait for the end of a discarded run. The SDK stops referring to a run's context
 // before it records the outcome, so the anchor is kept alive until then.
-func (r *Runs) depart(own *run, listing undocumented.Listed, anchor *byte) {
-	d := &departure{listing: listing, left: make(chan struct{})}
-	d.leave = sync.OnceFunc(func() { close(d.left) })
+func (r *Runs) watchForReturn(own *run, listing undocumented.Listed, anchor *byte) {
+	d := &pendingReturn{listing: listing, done: make(chan struct{})}
+	d.markDone = sync.OnceFunc(func() { close(d.done) })
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	own.departure = d
-	r.leaving[own.workflowID] = append(r.leaving[own.workflowID], own)
+	own.pendingReturn = d
+	r.unreturned[own.workflowID] = append(r.unreturned[own.workflowID], own)
 	go func() {
 		defer runtime.KeepAlive(anchor)
-		r.seeOff(own)
+		r.requeueAfterReturn(own)
 	}()
 }
 
-// seeOff returns the workflow of a discarded run to its queue when the run has ended. If that fails,
+// requeueAfterReturn returns the workflow of a discarded run to its queue when the run has ended. If that fails,
 // recovery.Claims does it later. After a shutdown the run's record stays, because a run that ignores
 // the shutdown must still not record its outcome.
-func (r *Runs) seeOff(own *run) {
-	sdk, t, d := r.sdk.Load(), r.config.Timing, own.departure
+func (r *Runs) requeueAfterReturn(own *run) {
+	sdk, t, d := r.sdk.Load(), r.config.Timing, own.pendingReturn
 	for pause := timing.FirstFollowUp; d.listing.Lasts() && sdk.Err() == nil; pause = min(2*pause, t.QueuePoll) {
-		awaitEither(sdk, d.left, pause)
-		if isClosed(d.left) {
+		awaitEither(sdk, d.done, pause)
+		if isClosed(d.done) {
 			break
 		}
 	}
 	if own.standsIn {
-		d.leave() // or the outcome of the next run would be taken for this one's
+		d.markDone() // or the outcome of the next run would be taken for this one's
 	}
-	awaitEither(sdk, d.left, t.LeaseCheck)
+	awaitEither(sdk, d.done, t.LeaseCheck)
 	// A parallel step may still be calling another system. Its repetition should not overlap with it.
 	for began := time.Now(); r.hasOpenStep(own) && time.Since(began) < t.Lingering() && sdk.Err() == nil; {
 		wait(sdk, timing.FruitlessPause)
@@ -108,11 +108,11 @@ func (r *Runs) seeOff(own *run) {
 	}
 	// The SDK tries to record the outcome for as long as an outage lasts, and once more after its pause.
 	for waits, limit := true, t.UnrunClaim+t.Lease; waits; {
-		awaitEither(sdk, d.left, limit)
-		waits = !isClosed(d.left) && sdk.Err() == nil && r.config.Unserved(limit+timing.LongestSDKRetry)
+		awaitEither(sdk, d.done, limit)
+		waits = !isClosed(d.done) && sdk.Err() == nil && r.config.Unserved(limit+timing.LongestSDKRetry)
 	}
 	if sdk.Err() == nil {
-		r.forgetDeparture(own)
+		r.forgetPendingReturn(own)
 	}
 }
 
@@ -133,16 +133,16 @@ func (r *Runs) hasOpenStep(own *run) bool {
 	return len(own.open) > 0
 }
 
-func (r *Runs) forgetDeparture(own *run) {
+func (r *Runs) forgetPendingReturn(own *run) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if own.abandoned == nil {
-		own.departure.cleanUp()
+		own.pendingReturn.cleanUp()
 	}
-	own.departure = nil
-	r.leaving[own.workflowID] = slices.DeleteFunc(r.leaving[own.workflowID], func(other *run) bool { return other == own })
-	if len(r.leaving[own.workflowID]) == 0 {
-		delete(r.leaving, own.workflowID)
+	own.pendingReturn = nil
+	r.unreturned[own.workflowID] = slices.DeleteFunc(r.unreturned[own.workflowID], func(other *run) bool { return other == own })
+	if len(r.unreturned[own.workflowID]) == 0 {
+		delete(r.unreturned, own.workflowID)
 	}
 }
 
@@ -152,12 +152,12 @@ func (r *Runs) nextPause(workflowID string) time.Duration {
 	t := r.config.Timing
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for id, s := range r.setbacks {
+	for id, s := range r.requeuePauses {
 		if time.Since(s.at) > t.RunMemory() {
-			delete(r.setbacks, id)
+			delete(r.requeuePauses, id)
 		}
 	}
-	pause := min(max(t.StepRetryFirst, 2*r.setbacks[workflowID].pause), t.UnrunClaim/2)
-	r.setbacks[workflowID] = setback{pause, time.Now()}
+	pause := min(max(t.StepRetryFirst, 2*r.requeuePauses[workflowID].pause), t.UnrunClaim/2)
+	r.requeuePauses[workflowID] = requeuePause{pause, time.Now()}
 	return pause
 }

@@ -39,12 +39,12 @@ type Journal struct {
 	NoSchedules bool
 }
 
-// sequel is what remains to be done when a statement has succeeded, given the number of its rows. The
-// statement's context carries it under sequelKey, because pgx does not pass the arguments to
+// afterSuccess is what remains to be done when a statement has succeeded, given the number of its rows. The
+// statement's context carries it under afterSuccessKey, because pgx does not pass the arguments to
 // TraceQueryEnd.
-type sequel func(rows int64)
+type afterSuccess func(rows int64)
 
-type sequelKey struct{}
+type afterSuccessKey struct{}
 
 // TraceAcquireStart implements pgxpool.AcquireTracer. It blocks the queue runner until the launch
 // is complete. It blocks it again once the watchdog has decided to end the process, because any
@@ -125,8 +125,8 @@ func (j Journal) TraceQueryStart(ctx context.Context, conn *pgx.Conn, q pgx.Trac
 	return runfence.Admit(ctx, conn, own.fence)
 }
 
-func then(ctx context.Context, next sequel) context.Context {
-	return context.WithValue(ctx, sequelKey{}, next)
+func then(ctx context.Context, next afterSuccess) context.Context {
+	return context.WithValue(ctx, afterSuccessKey{}, next)
 }
 
 // ending keeps a run from recording an outcome if it was discarded, if a drain holds one of its
@@ -199,7 +199,7 @@ func (j Journal) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, q pgx.TraceQ
 		j.Runs.FenceOf(ctx).NoteCut(conn, q.Err)
 	}
 	runfence.Done(conn)
-	if next, found := ctx.Value(sequelKey{}).(sequel); found && q.Err == nil {
+	if next, found := ctx.Value(afterSuccessKey{}).(afterSuccess); found && q.Err == nil {
 		next(q.CommandTag.RowsAffected())
 	}
 	if e, refused := errors.AsType[*pgconn.PgError](q.Err); refused && admission.IsHeld(conn.PgConn()) && pgerr.Of(e) == pgerr.Outage {

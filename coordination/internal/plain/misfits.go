@@ -72,7 +72,7 @@ func (r *Runs) Watch(entry undocumented.Entry) undocumented.Entry {
 		own := r.of(ctx)
 		own.deadline, _ = ctx.Deadline()
 		own.watched.Store(true)
-		defer r.succeed(own)()
+		defer r.noteLatestRun(own)()
 		watched := undocumented.OnMismatch(dbos.From(ctx, decodingWatch{own.span.Load().Context(ctx), r, own}), own.workflowID, func(m undocumented.Mismatch) {
 			m.Conceal("this run of the workflow was given up")
 			r.misfit(own, m.String())

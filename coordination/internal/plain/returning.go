@@ -21,7 +21,7 @@ func (r *Runs) dropsOutcome(workflowID, token string) bool {
 	r.forgetParent(workflowID)
 	own := r.returning(workflowID, token)
 	if own != nil && r.caller().discarded() != own {
-		own.departure.cleanUps = append(own.departure.cleanUps, r.noteCaller(&caller{run: own}))
+		own.pendingReturn.cleanUps = append(own.pendingReturn.cleanUps, r.noteCaller(&caller{run: own}))
 	}
 	return r.returnsLate(workflowID) || own != nil
 }
@@ -29,11 +29,11 @@ func (r *Runs) dropsOutcome(workflowID, token string) bool {
 // returning returns the discarded run of the workflow whose function has returned on this
 // goroutine, or nil if it was another run. The caller holds mu.
 func (r *Runs) returning(workflowID, token string) *run {
-	if len(r.leaving[workflowID]) == 0 {
+	if len(r.unreturned[workflowID]) == 0 {
 		return nil
 	}
-	candidates := slices.DeleteFunc(slices.Clone(r.leaving[workflowID]), func(own *run) bool {
-		return isClosed(own.departure.left) || token != "" && own.token != "" && own.token != token
+	candidates := slices.DeleteFunc(slices.Clone(r.unreturned[workflowID]), func(own *run) bool {
+		return isClosed(own.pendingReturn.done) || token != "" && own.token != "" && own.token != token
 	})
 	if own := r.caller().discarded(); slices.Contains(candidates, own) {
 		return own
@@ -59,7 +59,7 @@ func (r *Runs) Yielded(workflowID string) {
 func (r *Runs) Returned(workflowID string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.leaving) > 0 || r.caller() != nil {
+	if len(r.unreturned) > 0 || r.caller() != nil {
 		// If the run's context has ended, the SDK may not wait at all.
 		time.AfterFunc(r.config.Timing.RunMemory(), r.noteCaller(&caller{awaits: workflowID, run: r.caller().discarded()}))
 	}
@@ -73,8 +73,8 @@ func (r *Runs) holdAwait(ctx context.Context, workflowID string) context.Context
 	own := r.returning(workflowID, "")
 	var queued bool
 	if own != nil {
-		queued = own.departure.listing.Queued
-		own.departure.leave()
+		queued = own.pendingReturn.listing.Queued
+		own.pendingReturn.markDone()
 	}
 	r.mu.Unlock()
 	r.forgetCaller()

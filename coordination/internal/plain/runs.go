@@ -41,7 +41,7 @@ type Config struct {
 	//
 	// With a difference, putBack parks the workflow as one that does not fit this code.
 	Claim func(ctx context.Context, workflowID string) (putBack func(difference string))
-	// StepAfter is the method of journal.Journal.
+	// StepAfter returns the next recorded step, or a negative number if there is none.
 	StepAfter func(ctx context.Context, workflowID string, step int) (next int, name string, err error)
 	// These are methods of journal.Journal too.
 	MayEndEarly func(ctx context.Context, workflowID string, step int) (bool, error)
@@ -67,19 +67,19 @@ type Runs struct {
 
 	// mu guards the fields below, and those of each run that say so.
 	mu sync.Mutex
-	// leaving has the discarded runs that have not yet left this process, oldest first, by workflow
+	// unreturned has the discarded runs that have not yet left this process, oldest first, by workflow
 	// ID.
-	leaving map[string][]*run
+	unreturned map[string][]*run
 	// abandoned has the workflows that have had a stubborn run.
-	abandoned map[string]*succession
+	abandoned map[string]*latestRun
 	// parents has the run that started a child without a queue, by the child's ID.
 	parents map[string]*run
-	// surrendered has the time at which a workflow was handed over, until this process claims it
+	// handedOver has the time at which a workflow was handed over, until this process claims it
 	// again.
-	surrendered map[string]time.Time
-	faults      unattributed
-	// setbacks has the latest discard of each workflow, for the back-off.
-	setbacks map[string]setback
+	handedOver map[string]time.Time
+	faults     unattributed
+	// requeuePauses has the latest discard of each workflow, for the back-off.
+	requeuePauses map[string]requeuePause
 }
 
 type attached struct {
@@ -111,17 +111,17 @@ type run struct {
 	children map[string]bool
 	// last is the last platform fault that was returned to code with this run's context.
 	last fault
-	// departure is set when the run is discarded before its function has returned.
-	departure *departure
-	// abandoned is the departure of a stubborn run, which lasts as long as the run's context.
-	abandoned *departure
+	// pendingReturn is set when the run is discarded before its function has returned.
+	pendingReturn *pendingReturn
+	// abandoned is the pendingReturn of a stubborn run, which lasts as long as the run's context.
+	abandoned *pendingReturn
 }
 
 // NewRuns returns Runs that are not attached to an SDK context yet.
 func NewRuns(config Config) *Runs {
 	r := &Runs{
-		config: config, leaving: map[string][]*run{}, parents: map[string]*run{}, surrendered: map[string]time.Time{},
-		setbacks: map[string]setback{}, abandoned: map[string]*succession{},
+		config: config, unreturned: map[string][]*run{}, parents: map[string]*run{}, handedOver: map[string]time.Time{},
+		requeuePauses: map[string]requeuePause{}, abandoned: map[string]*latestRun{},
 	}
 	r.ends = ends{poll: config.Timing.QueuePoll, unfinished: config.Unfinished}
 	return r
@@ -211,10 +211,10 @@ func (r *Runs) enter(of undocumented.Run, anchor weak.Pointer[byte]) *run {
 	}
 	own := &run{workflowID: of.WorkflowID, token: of.Token, anchor: anchor}
 	begun := make(chan struct{})
-	own.fence = r.config.Fence.Begin(of.WorkflowID, func() { <-begun; r.dismiss(own) })
+	own.fence = r.config.Fence.Begin(of.WorkflowID, func() { <-begun; r.onFenceEnded(own) })
 	r.mu.Lock()
 	own.parent = r.parents[of.WorkflowID]
-	_, late := r.surrendered[of.WorkflowID]
+	_, late := r.handedOver[of.WorkflowID]
 	r.mu.Unlock()
 	close(begun)
 	if late {
@@ -243,7 +243,7 @@ func (r *Runs) Surrender(workflowID string) {
 	at := time.Now()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.surrendered[workflowID] = at
+	r.handedOver[workflowID] = at
 	var expire func()
 	expire = func() {
 		if r.sdk.Load().Has(workflowID) {
@@ -252,8 +252,8 @@ func (r *Runs) Surrender(workflowID string) {
 		}
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if r.surrendered[workflowID].Equal(at) {
-			delete(r.surrendered, workflowID)
+		if r.handedOver[workflowID].Equal(at) {
+			delete(r.handedOver, workflowID)
 		}
 	}
 	time.AfterFunc(r.config.Timing.RunMemory(), expire)
@@ -264,7 +264,7 @@ func (r *Runs) claimed(workflowIDs []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, id := range workflowIDs {
-		delete(r.surrendered, id)
+		delete(r.handedOver, id)
 		r.forgetParent(id)
 	}
 }

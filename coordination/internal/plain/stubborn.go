@@ -19,10 +19,10 @@ const (
 	quickRefusals = 1000
 )
 
-// succession tells the latest run of a workflow from its stubborn ones. Before DBOS 1.6, the SDK cannot: when
+// latestRun tells the latest run of a workflow from its stubborn ones. Before DBOS 1.6, the SDK cannot: when
 // one of those returns after all, it takes the latest off its list, and records the outcome. Nothing shows when
-// that can no longer happen, so a succession lasts as long as the process.
-type succession struct {
+// that can no longer happen, so a latestRun lasts as long as the process.
+type latestRun struct {
 	// goroutine is that of the latest run, or 0. listing is its entry, while its function runs.
 	goroutine uint64
 	listing   *undocumented.Listed
@@ -31,7 +31,7 @@ type succession struct {
 // noteRefusal counts a refused statement of a discarded run.
 func (r *Runs) noteRefusal(ctx context.Context, own *run) {
 	r.mu.Lock()
-	d := own.departure
+	d := own.pendingReturn
 	if d != nil {
 		r.adoptCaller(own)
 		if d.refusals++; d.refusals == 1 {
@@ -58,22 +58,22 @@ func (r *Runs) Refused(ctx context.Context) {
 
 // adoptCaller treats the calling goroutine as part of a discarded run from now on. The caller holds mu.
 func (r *Runs) adoptCaller(own *run) {
-	if d := own.departure; d != nil && r.caller() == nil {
+	if d := own.pendingReturn; d != nil && r.caller() == nil {
 		d.cleanUps = append(d.cleanUps, r.noteCaller(&caller{run: own}))
 	}
 }
 
 // abandon lets the workflow of a stubborn run continue without it. The caller holds mu.
 func (r *Runs) abandon(own *run) {
-	if own.fence.Superseded() || !own.departure.listing.Lasts() {
+	if own.fence.Superseded() || !own.pendingReturn.listing.Lasts() {
 		return // the function has returned, and only a goroutine that it started goes on
 	}
-	r.abandoned[own.workflowID], own.abandoned = &succession{}, own.departure
-	own.departure.listing.Remove()
+	r.abandoned[own.workflowID], own.abandoned = &latestRun{}, own.pendingReturn
+	own.pendingReturn.listing.Remove()
 }
 
-// succeed is called on the goroutine of a run from a queue before its function, and the result after it.
-func (r *Runs) succeed(own *run) (returned func()) {
+// noteLatestRun is called on the goroutine of a run from a queue before its function, and the result after it.
+func (r *Runs) noteLatestRun(own *run) (returned func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := r.abandoned[own.workflowID]
