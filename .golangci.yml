@@ -136,6 +136,7 @@ linters:
             - github.com/kesita/platform/coordination/sqlfile
             - github.com/kesita/platform/coordination/timing
             - github.com/kesita/platform/internal/dburl
+            - github.com/kesita/platform/internal/embedded
             - github.com/kesita/platform/internal/reviewed
             - github.com/kesita/platform/internal/startup
             - github.com/kesita/platform/internal/tracing
@@ -153,6 +154,7 @@ linters:
             - github.com/kesita/platform/coordination/timing
             - github.com/kesita/platform/coordination/lease/internal
             - github.com/kesita/platform/internal/dburl
+            - github.com/kesita/platform/internal/embedded
             - github.com/kesita/platform/internal/startup
           deny: *higher
         second-floor:
@@ -169,6 +171,7 @@ linters:
             - github.com/kesita/platform/coordination/lease
             - github.com/kesita/platform/coordination/workflow
             - github.com/kesita/platform/internal/dburl
+            - github.com/kesita/platform/internal/embedded
             - github.com/kesita/platform/internal/prestop
             - github.com/kesita/platform/internal/reviewed
             - github.com/kesita/platform/internal/startup

@@ -2,18 +2,15 @@ package journal
 
 import (
 	"context"
-	_ "embed" // the queries
 	"fmt"
 	"time"
 
 	"github.com/google/uuid"
 
-	"github.com/kesita/platform/coordination/sqlfile"
 	"github.com/kesita/platform/coordination/timing"
 )
 
-//go:embed sql/inspect_alerts.sql
-var alertQueries sqlfile.Queries
+const alertQueries queryFile = "sql/inspect_alerts.sql"
 
 // The lists of an AlertState become series of metrics, so they are short.
 const (

@@ -2,14 +2,10 @@ package journal
 
 import (
 	"context"
-	_ "embed" // the queries
 	"fmt"
-
-	"github.com/kesita/platform/coordination/sqlfile"
 )
 
-//go:embed sql/inspect_demand.sql
-var demandQueries sqlfile.Queries
+const demandQueries queryFile = "sql/inspect_demand.sql"
 
 // NeededWorkers returns how many workers of the current version its running and waiting workflows
 // need, within the limits of their queues. It is 0 if no queue has such work. Call it inside Look.

@@ -2,19 +2,12 @@ package journal
 
 import (
 	"context"
-	_ "embed" // the SQL
 	"encoding/json"
 	"fmt"
 	"time"
-
-	"github.com/kesita/platform/coordination/sqlfile"
 )
 
-//go:embed sql/inspect_failing.sql
-var failingSQL string
-
-//go:embed sql/inspect_failing_queries.sql
-var failingQueries sqlfile.Queries
+const failingQueries queryFile = "sql/inspect_failing_queries.sql"
 
 // Retrying is a state for Filter, and selects the workflows that have a RetryingStep. Their own State
 // is Waiting or Claimed, because programs tell from those two that a workflow is unfinished.

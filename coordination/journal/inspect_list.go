@@ -3,7 +3,6 @@ package journal
 import (
 	"cmp"
 	"context"
-	_ "embed" // the queries
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -15,12 +14,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/kesita/platform/coordination/sqlfile"
 	"github.com/kesita/platform/coordination/timing"
 )
 
-//go:embed sql/inspect_list_queries.sql
-var listQueries sqlfile.Queries
+const listQueries queryFile = "sql/inspect_list_queries.sql"
 
 // ErrFilter means that a filter or a key is not valid. Match it with errors.Is.
 var ErrFilter = errors.New("filter is not valid")

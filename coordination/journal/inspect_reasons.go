@@ -3,20 +3,13 @@ package journal
 import (
 	"cmp"
 	"context"
-	_ "embed" // the SQL
 	"errors"
 	"fmt"
 	"slices"
 	"time"
-
-	"github.com/kesita/platform/coordination/sqlfile"
 )
 
-//go:embed sql/inspect_reasons.sql
-var reasonsSQL string
-
-//go:embed sql/inspect_course_queries.sql
-var courseQueries sqlfile.Queries
+const courseQueries queryFile = "sql/inspect_course_queries.sql"
 
 // ExaminedFailures is the maximum number of failed workflows that Reasons and Failures examine.
 const ExaminedFailures = 10_000

@@ -2,7 +2,6 @@ package journal
 
 import (
 	"context"
-	_ "embed" // the queries
 	"errors"
 	"fmt"
 	"time"
@@ -10,12 +9,10 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
-	"github.com/kesita/platform/coordination/sqlfile"
 	"github.com/kesita/platform/coordination/timing"
 )
 
-//go:embed sql/inspect_explain_queries.sql
-var explainQueries sqlfile.Queries
+const explainQueries queryFile = "sql/inspect_explain_queries.sql"
 
 // Beginner is a pool or a connection.
 type Beginner interface {

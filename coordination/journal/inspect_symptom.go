@@ -2,18 +2,15 @@ package journal
 
 import (
 	"context"
-	_ "embed" // the queries
 	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/kesita/platform/coordination/sqlfile"
 	"github.com/kesita/platform/coordination/timing"
 )
 
-//go:embed sql/inspect_symptom_queries.sql
-var symptomQueries sqlfile.Queries
+const symptomQueries queryFile = "sql/inspect_symptom_queries.sql"
 
 // Symptom is one problem that a query over the unfinished work has found.
 type Symptom struct {

@@ -2,18 +2,15 @@ package journal
 
 import (
 	"context"
-	_ "embed" // the query
 	"fmt"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/kesita/platform/coordination/sqlfile"
 	"github.com/kesita/platform/internal/reviewed"
 )
 
-//go:embed sql/inspect_version_queries.sql
-var versionQueries sqlfile.Queries
+const versionQueries queryFile = "sql/inspect_version_queries.sql"
 
 // VersionUse describes the workers and the unfinished work of one version.
 type VersionUse struct {

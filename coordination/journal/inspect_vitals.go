@@ -2,19 +2,16 @@ package journal
 
 import (
 	"context"
-	_ "embed" // the queries
 	"fmt"
 	"time"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
-	"github.com/kesita/platform/coordination/sqlfile"
 	"github.com/kesita/platform/coordination/timing"
 )
 
-//go:embed sql/inspect_vitals_queries.sql
-var vitalsQueries sqlfile.Queries
+const vitalsQueries queryFile = "sql/inspect_vitals_queries.sql"
 
 // CountedTo is the maximum of QueueLoad.Waiting.
 const CountedTo = 100_000

@@ -2,7 +2,6 @@ package journal
 
 import (
 	"context"
-	_ "embed" // the queries
 	"fmt"
 	"regexp"
 	"slices"
@@ -10,12 +9,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/kesita/platform/coordination/sqlfile"
 	"github.com/kesita/platform/internal/reviewed"
 )
 
-//go:embed sql/install_adoption_queries.sql
-var adoptionQueries sqlfile.Queries
+const adoptionQueries queryFile = "sql/install_adoption_queries.sql"
 
 var buildHash = regexp.MustCompile(`^[0-9a-f]{64}$`)
 

@@ -38,9 +38,6 @@ var (
 //go:embed versions.txt
 var versions string
 
-//go:embed sql/install_rights.sql
-var rightsSQL string
-
 // Build is the SQL that one release installs in a database. The fence and the journal's functions
 // are versioned together.
 //
@@ -60,7 +57,7 @@ type Build struct {
 func ThisBuild() Build {
 	return Build{
 		Version: strings.Count(versions, "\n"), Serves: serves,
-		SQL: slices.Concat(lease.Source(), Source(), []string{rightsSQL}),
+		SQL: slices.Concat(lease.Source(), Source(), []string{sqlText("sql/install_rights.sql")}),
 	}
 }
 

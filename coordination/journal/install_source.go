@@ -1,131 +1,56 @@
 package journal
 
-import _ "embed" // the SQL
-
-//go:embed sql/install_catalog.sql
-var catalogSQL string
-
-//go:embed sql/run_client.sql
-var clientSQL string
-
-//go:embed sql/run_checkpoint.sql
-var checkpointSQL string
-
-//go:embed sql/run_replay.sql
-var replaySQL string
-
-//go:embed sql/run_merged.sql
-var mergedSQL string
-
-//go:embed sql/run_wait.sql
-var waitSQL string
-
-//go:embed sql/run_children.sql
-var childrenSQL string
-
-//go:embed sql/run_declaration.sql
-var declarationSQL string
-
-//go:embed sql/run_version.sql
-var versionSQL string
-
-//go:embed sql/run_schedule.sql
-var scheduleSQL string
-
-//go:embed sql/run_queues.sql
-var queuesSQL string
-
-//go:embed sql/recovery_takeover.sql
-var takeoverSQL string
-
-//go:embed sql/recovery_early.sql
-var earlySQL string
-
-//go:embed sql/recovery_set_aside.sql
-var setAsideSQL string
-
-//go:embed sql/recovery_misfits.sql
-var misfitsSQL string
-
-//go:embed sql/recovery_move.sql
-var moveSQL string
-
-//go:embed sql/install_upgrade.sql
-var upgradeSQL string
-
-//go:embed sql/recovery_strays.sql
-var straysSQL string
-
-//go:embed sql/recovery_rejoin.sql
-var rejoinSQL string
-
-//go:embed sql/recovery_quarantine.sql
-var quarantineSQL string
-
-//go:embed sql/recovery_records.sql
-var recordsSQL string
-
-//go:embed sql/recovery_retention.sql
-var retentionSQL string
-
-//go:embed sql/operator_executors.sql
-var executorsSQL string
-
-//go:embed sql/run_cancel.sql
-var cancelSQL string
-
-//go:embed sql/operator_retry.sql
-var retrySQL string
-
-//go:embed sql/run_priority.sql
-var prioritySQL string
-
-//go:embed sql/run_sdk_calls.sql
-var sdkCallsSQL string
-
-//go:embed sql/run_wake.sql
-var wakeSQL string
-
-//go:embed sql/operator_pause.sql
-var pauseSQL string
-
-//go:embed sql/inspect_step_reports.sql
-var stepReportsSQL string
-
-//go:embed sql/inspect_multixacts.sql
-var multixactsSQL string
-
-//go:embed sql/install_before_upgrade.sql
-var beforeUpgradeSQL string
-
-//go:embed sql/run_unread.sql
-var unreadSQL string
-
-//go:embed sql/run_replace.sql
-var replaceSQL string
-
-//go:embed sql/run_admission.sql
-var admissionSQL string
-
-//go:embed sql/recovery_needed.sql
-var neededSQL string
-
-//go:embed sql/run_partitions.sql
-var partitionsSQL string
-
-//go:embed sql/run_claim.sql
-var claimSQL string
-
-//go:embed sql/install_triggers.sql
-var triggersSQL string
-
 // Source returns the SQL that defines the journal's functions, triggers and tables, in the order in
 // which it must be executed. Build.Install executes it.
 func Source() []string {
 	return []string{
-		beforeUpgradeSQL, catalogSQL, clientSQL, sdkWorkflowsSQL, checkpointSQL, waitSQL, childrenSQL, sdkCallsSQL, replaySQL, mergedSQL, declarationSQL, versionSQL, scheduleSQL,
-		queuesSQL, wakeSQL, waitingClaimsSQL, verdictSQL, takeoverSQL, earlySQL, misfitsSQL, setAsideSQL, straysSQL, quarantineSQL, recordsSQL, retentionSQL,
-		executorsSQL, cancelSQL, retrySQL, prioritySQL, pauseSQL, handoverSQL, rejoinSQL, stopSQL, moveSQL, stepReportsSQL, serviceSQL,
-		reasonsSQL, failingSQL, multixactsSQL, forkSQL, unreadSQL, replaceSQL, neededSQL, partitionsSQL, claimSQL, admissionSQL, triggersSQL, upgradeSQL,
+		sqlText("sql/install_before_upgrade.sql"),
+		sqlText("sql/install_catalog.sql"),
+		sqlText("sql/run_client.sql"),
+		sqlText("sql/run_sdk_workflows.sql"),
+		sqlText("sql/run_checkpoint.sql"),
+		sqlText("sql/run_wait.sql"),
+		sqlText("sql/run_children.sql"),
+		sqlText("sql/run_sdk_calls.sql"),
+		sqlText("sql/run_replay.sql"),
+		sqlText("sql/run_merged.sql"),
+		sqlText("sql/run_declaration.sql"),
+		sqlText("sql/run_version.sql"),
+		sqlText("sql/run_schedule.sql"),
+		sqlText("sql/run_queues.sql"),
+		sqlText("sql/run_wake.sql"),
+		sqlText("sql/recovery_waits.sql"),
+		sqlText("sql/recovery_verdict.sql"),
+		sqlText("sql/recovery_takeover.sql"),
+		sqlText("sql/recovery_early.sql"),
+		sqlText("sql/recovery_misfits.sql"),
+		sqlText("sql/recovery_set_aside.sql"),
+		sqlText("sql/recovery_strays.sql"),
+		sqlText("sql/recovery_quarantine.sql"),
+		sqlText("sql/recovery_records.sql"),
+		sqlText("sql/recovery_retention.sql"),
+		sqlText("sql/operator_executors.sql"),
+		sqlText("sql/run_cancel.sql"),
+		sqlText("sql/operator_retry.sql"),
+		sqlText("sql/run_priority.sql"),
+		sqlText("sql/operator_pause.sql"),
+		sqlText("sql/recovery_handover.sql"),
+		sqlText("sql/recovery_rejoin.sql"),
+		sqlText("sql/recovery_stop.sql"),
+		sqlText("sql/recovery_move.sql"),
+		sqlText("sql/inspect_step_reports.sql"),
+		sqlText("sql/operator_service.sql"),
+		sqlText("sql/inspect_reasons.sql"),
+		sqlText("sql/inspect_failing.sql"),
+		sqlText("sql/inspect_multixacts.sql"),
+		sqlText("sql/operator_fork.sql"),
+		sqlText("sql/run_unread.sql"),
+		sqlText("sql/run_replace.sql"),
+		sqlText("sql/recovery_needed.sql"),
+		sqlText("sql/run_partitions.sql"),
+		sqlText("sql/run_claim.sql"),
+		sqlText("sql/run_admission.sql"),
+		sqlText("sql/install_triggers.sql"),
+		sqlText("sql/install_upgrade.sql"),
 	}
 }

@@ -30,7 +30,6 @@ package journal
 
 import (
 	"context"
-	_ "embed" // the queries
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
@@ -54,20 +53,15 @@ const (
 	InternalQueue = "_dbos_internal_queue"
 )
 
-//go:embed sql/install_queries.sql
-var installQueries sqlfile.Queries
+const installQueries queryFile = "sql/install_queries.sql"
 
-//go:embed sql/run_queries.sql
-var runQueries sqlfile.Queries
+const runQueries queryFile = "sql/run_queries.sql"
 
-//go:embed sql/recovery_queries.sql
-var recoveryQueries sqlfile.Queries
+const recoveryQueries queryFile = "sql/recovery_queries.sql"
 
-//go:embed sql/inspect_queries.sql
-var inspectQueries sqlfile.Queries
+const inspectQueries queryFile = "sql/inspect_queries.sql"
 
-//go:embed sql/operator_queries.sql
-var operatorQueries sqlfile.Queries
+const operatorQueries queryFile = "sql/operator_queries.sql"
 
 // Connection is the part of a pool, a connection or a transaction that this package uses.
 type Connection interface {

@@ -2,19 +2,15 @@ package journal
 
 import (
 	"context"
-	_ "embed" // the queries
 	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/kesita/platform/coordination/sqlfile"
 )
 
-//go:embed sql/operator_erase_queries.sql
-var eraseQueries sqlfile.Queries
+const eraseQueries queryFile = "sql/operator_erase_queries.sql"
 
 // ErrInputFormat means that a workflow's input is not stored as package workflow stores it, for
 // example because a client of the SDK has submitted it with another serializer.

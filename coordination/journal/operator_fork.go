@@ -2,7 +2,6 @@ package journal
 
 import (
 	"context"
-	_ "embed" // the SQL
 	"errors"
 	"fmt"
 	"log/slog"
@@ -14,15 +13,10 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/kesita/platform/coordination/sqlfile"
 	"github.com/kesita/platform/coordination/timing"
 )
 
-//go:embed sql/operator_fork.sql
-var forkSQL string
-
-//go:embed sql/operator_fork_queries.sql
-var forkQueries sqlfile.Queries
+const forkQueries queryFile = "sql/operator_fork_queries.sql"
 
 // Origin describes a workflow as the original of a fork.
 type Origin struct {

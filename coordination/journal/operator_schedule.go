@@ -3,7 +3,6 @@ package journal
 import (
 	"cmp"
 	"context"
-	_ "embed" // the queries
 	"errors"
 	"fmt"
 	"log/slog"
@@ -15,13 +14,11 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/kesita/platform/coordination/sqlfile"
 	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/internal/reviewed"
 )
 
-//go:embed sql/operator_schedule_queries.sql
-var scheduleQueries sqlfile.Queries
+const scheduleQueries queryFile = "sql/operator_schedule_queries.sql"
 
 // Schedule is a schedule of either workflow API, as an operator sees it. Queue is empty while only
 // workers of an earlier release have the schedule, until it submits a tick. Zone is empty for a plain

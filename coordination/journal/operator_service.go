@@ -2,20 +2,13 @@ package journal
 
 import (
 	"context"
-	_ "embed" // the SQL
 	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/kesita/platform/coordination/sqlfile"
 )
 
-//go:embed sql/operator_service.sql
-var serviceSQL string
-
-//go:embed sql/operator_service_queries.sql
-var serviceQueries sqlfile.Queries
+const serviceQueries queryFile = "sql/operator_service_queries.sql"
 
 // NoteService records whether this executor's service has a hook that an operator's retry must
 // call; see Operator.Reopens.

@@ -2,17 +2,13 @@ package journal
 
 import (
 	"context"
-	_ "embed" // the queries
 	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/kesita/platform/coordination/sqlfile"
 )
 
-//go:embed sql/recovery_replay_queries.sql
-var replayQueries sqlfile.Queries
+const replayQueries queryFile = "sql/recovery_replay_queries.sql"
 
 // ParkMisfit parks a claimed workflow whose history does not fit this executor's code, until a worker
 // with other code is there. difference names the step. claim is the Claim.Number, or 0 for any claim of

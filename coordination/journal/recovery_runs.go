@@ -2,21 +2,14 @@ package journal
 
 import (
 	"context"
-	_ "embed" // the SQL
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/kesita/platform/coordination/sqlfile"
 )
 
-//go:embed sql/recovery_handover.sql
-var handoverSQL string
-
-//go:embed sql/recovery_runs_queries.sql
-var runsQueries sqlfile.Queries
+const runsQueries queryFile = "sql/recovery_runs_queries.sql"
 
 // AcceptHandovers records that this executor calls HandOver. Call it before the first claim.
 func (j *Journal) AcceptHandovers(ctx context.Context) error {

@@ -2,16 +2,12 @@ package journal
 
 import (
 	"context"
-	_ "embed" // the SQL
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/kesita/platform/coordination/internal/bulk"
 )
-
-//go:embed sql/recovery_stop.sql
-var stopSQL string
 
 // Stop describes workflows that a stopping executor puts back into their queues.
 type Stop struct {

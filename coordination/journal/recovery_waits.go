@@ -2,7 +2,6 @@ package journal
 
 import (
 	"context"
-	_ "embed" // the SQL
 	"fmt"
 	"maps"
 	"math"
@@ -10,12 +9,6 @@ import (
 
 	"github.com/kesita/platform/coordination/internal/bulk"
 )
-
-//go:embed sql/recovery_waits.sql
-var waitingClaimsSQL string
-
-//go:embed sql/recovery_verdict.sql
-var verdictSQL string
 
 // NoteWaits reports that workflows which this executor has claimed are only waiting, so that they
 // lose no attempt if it is lost. waiting has the number of the step in which each of them waits.

@@ -2,7 +2,6 @@ package journal
 
 import (
 	"context"
-	_ "embed" // the queries
 	"encoding/json"
 	"errors"
 	"slices"
@@ -12,12 +11,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/jackc/pgx/v5/pgxpool"
-
-	"github.com/kesita/platform/coordination/sqlfile"
 )
 
-//go:embed sql/run_manual_queries.sql
-var manualQueries sqlfile.Queries
+const manualQueries queryFile = "sql/run_manual_queries.sql"
 
 // Manual is a real journal without the SDK. The caller claims and finishes workflows itself, using
 // its own clock. Package workflowtest runs on it.

@@ -2,16 +2,12 @@ package journal
 
 import (
 	"context"
-	_ "embed" // the SQL
 	"fmt"
 	"hash/crc32"
 	"io"
 	"os"
 	"sync"
 )
-
-//go:embed sql/run_sdk_workflows.sql
-var sdkWorkflowsSQL string
 
 // SDKName returns the name under which the SDK looks up a workflow that was registered with
 // dbos.RegisterWorkflow. configName is the name of its configured instance, or empty.

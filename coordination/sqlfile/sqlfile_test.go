@@ -32,6 +32,7 @@ func TestAQueryGoesFromItsNameToTheNextOne(t *testing.T) {
 
 var (
 	embedded = regexp.MustCompile(`//go:embed (\S+)\nvar (\w+) sqlfile\.Queries`)
+	inFolder = regexp.MustCompile(`const (\w+) queryFile = "(\S+)"`)
 	named    = regexp.MustCompile(`(?m)^-- name: (.+)$`)
 )
 
@@ -48,14 +49,21 @@ func TestTheCodeAsksForExactlyTheQueriesThatItsFilesHave(t *testing.T) {
 		return err
 	}))
 	for folder, code := range folders {
+		files := map[string]string{}
 		for _, found := range embedded.FindAllStringSubmatch(code, -1) {
-			text, err := fs.ReadFile(repository, path.Join(folder, found[1]))
+			files[found[2]] = found[1]
+		}
+		for _, found := range inFolder.FindAllStringSubmatch(code, -1) {
+			files[found[1]] = found[2]
+		}
+		for variable, name := range files {
+			text, err := fs.ReadFile(repository, path.Join(folder, name))
 			require.NoError(t, err)
-			if regexp.MustCompile(`\b` + found[2] + `\.Get\([^"]`).MatchString(code) {
+			if regexp.MustCompile(`\b` + variable + `\.Get\([^"]`).MatchString(code) {
 				continue // the names are data, and tests run each
 			}
-			asked := names(regexp.MustCompile(`\b`+found[2]+`\.Get\("(.+?)"\)`), code)
-			require.Equal(t, slices.Compact(asked), names(named, string(text)), "%s/%s", folder, found[1])
+			asked := names(regexp.MustCompile(`\b`+variable+`\.Get\("(.+?)"\)`), code)
+			require.Equal(t, slices.Compact(asked), names(named, string(text)), "%s/%s", folder, name)
 		}
 	}
 }

@@ -6,20 +6,12 @@ package installation
 
 import (
 	"context"
-	_ "embed" // the queries
 	"errors"
 	"fmt"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/kesita/platform/internal/variables"
-)
-
-var (
-	//go:embed installed.sql
-	installedSQL string
-	//go:embed recorded.sql
-	recordedSQL string
 )
 
 // ErrOther matches every [OtherError].
@@ -67,8 +59,8 @@ type Record struct {
 
 // Read returns the record of a database, which may be empty or have an older schema.
 func Read(ctx context.Context, db Querier) (r Record, err error) {
-	if err = db.QueryRow(ctx, installedSQL).Scan(&r.Installed); err == nil && r.Installed {
-		err = db.QueryRow(ctx, recordedSQL).Scan(&r.Database, &r.Name)
+	if err = db.QueryRow(ctx, sqlText("installed.sql")).Scan(&r.Installed); err == nil && r.Installed {
+		err = db.QueryRow(ctx, sqlText("recorded.sql")).Scan(&r.Database, &r.Name)
 	}
 	if err != nil {
 		return Record{}, fmt.Errorf("read the database's installation: %w", err)

@@ -2,7 +2,6 @@ package startup
 
 import (
 	"context"
-	_ "embed" // the SQL
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,9 +12,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 )
-
-//go:embed impose.sql
-var imposeSQL string
 
 const (
 	nameSetting = "application_name"
@@ -56,7 +52,7 @@ func Provisional(conn *pgconn.PgConn) bool {
 }
 
 func apply(ctx context.Context, conn *pgconn.PgConn, settings []byte) (pid string, err error) {
-	result := conn.ExecParams(ctx, imposeSQL, [][]byte{settings}, nil, nil, nil).Read()
+	result := conn.ExecParams(ctx, sqlText("impose.sql"), [][]byte{settings}, nil, nil, nil).Read()
 	if result.Err != nil {
 		return "", result.Err
 	}

@@ -2,7 +2,6 @@ package startup
 
 import (
 	"context"
-	_ "embed" // the SQL
 	"errors"
 	"fmt"
 	"slices"
@@ -12,9 +11,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 )
-
-//go:embed arrives.sql
-var arrivesSQL string
 
 // ErrSharedSessions means that a pooler does not give each client a session of its own.
 var ErrSharedSessions = errors.New("the pooler is in transaction mode, and would lend a session with Kesita's settings and locks to other clients; " +
@@ -38,7 +34,7 @@ func NeedsDeferring(ctx context.Context, config *pgx.ConnConfig) (bool, error) {
 	Set(probe, "kesita.arrives", "on")
 	conn, err := pgconn.ConnectConfig(ctx, &probe.Config)
 	if err == nil {
-		result := conn.ExecParams(ctx, arrivesSQL, nil, nil, nil, nil).Read()
+		result := conn.ExecParams(ctx, sqlText("arrives.sql"), nil, nil, nil, nil).Read()
 		_ = conn.Close(ctx)
 		if result.Err != nil || len(result.Rows) == 1 && string(result.Rows[0][0]) == "on" {
 			return false, result.Err

@@ -2,26 +2,20 @@ package migrate
 
 import (
 	"context"
-	_ "embed" // the queries
 	"errors"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/kesita/platform/coordination/lease"
-	"github.com/kesita/platform/coordination/sqlfile"
 )
 
-//go:embed queries.sql
-var queries sqlfile.Queries
+const queries queryFile = "queries.sql"
 
-//go:embed logins.sql
-var loginQueries sqlfile.Queries
+const loginQueries queryFile = "logins.sql"
 
-//go:embed adopt.sql
-var adoptQueries sqlfile.Queries
+const adoptQueries queryFile = "adopt.sql"
 
-//go:embed installation.sql
-var installationQueries sqlfile.Queries
+const installationQueries queryFile = "installation.sql"
 
 // perform runs the statement that a query returns, if it returns one: names and verifiers cannot be parameters of
 // the statements themselves, so the server quotes them.

@@ -73,7 +73,7 @@ func (c adoptDatabaseCommand) apply(ctx context.Context, s *Session, url string)
 	bar := s.progress("adopting")
 	defer bar.finish()
 	report, err := migrate.Adopt(ctx, url, adoption)
-	return adopted{report, strings.TrimSpace(guardStatement)}, err
+	return adopted{report, strings.TrimSpace(sqlText("guard.sql"))}, err
 }
 
 // database returns the one URL to adopt. Any transport will do, because the application already uses this URL.

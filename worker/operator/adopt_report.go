@@ -1,7 +1,6 @@
 package operator
 
 import (
-	_ "embed" // the statement
 	"fmt"
 	"io"
 	"strings"
@@ -11,10 +10,8 @@ import (
 	"github.com/kesita/platform/worker/migrate"
 )
 
-// guardStatement is the line that a migration needs for a new table while workers of earlier releases run. Scripts may read it.
+// sqlText("guard.sql") is the line that a migration needs for a new table while workers of earlier releases run. Scripts may read it.
 //
-//go:embed guard.sql
-var guardStatement string
 
 // adopted is what adopt prints.
 type adopted struct {

@@ -3,7 +3,6 @@ package operator
 import (
 	"cmp"
 	"context"
-	_ "embed" // the query
 	"errors"
 	"fmt"
 	"io"
@@ -17,11 +16,9 @@ import (
 
 	"github.com/kesita/platform/coordination/inspect"
 	"github.com/kesita/platform/coordination/journal"
-	"github.com/kesita/platform/coordination/sqlfile"
 )
 
-//go:embed executors.sql
-var queries sqlfile.Queries
+const queries queryFile = "executors.sql"
 
 type executorsCommands struct {
 	List   executorsCommand       `cmd:"" default:"withargs" help:"List the leases of the workers, the most recently renewed first."`

@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"context"
-	_ "embed" // the query
 	"errors"
 	"fmt"
 	"math"
@@ -22,12 +21,6 @@ import (
 	"github.com/kesita/platform/internal/installation"
 	"github.com/kesita/platform/internal/startup"
 )
-
-//go:embed writes.sql
-var writesSQL string
-
-//go:embed read_only.sql
-var readOnlySQL string
 
 // ErrNotReader says that the console was given a login that can change something, in a database with separate logins.
 // Match with errors.Is.
@@ -84,13 +77,13 @@ func connect(ctx context.Context, url, own, plans string) (*pgxpool.Pool, error)
 			return err
 		}
 		var writes bool
-		if err := conn.QueryRow(ctx, writesSQL).Scan(&writes); err != nil || !writes {
+		if err := conn.QueryRow(ctx, sqlText("writes.sql")).Scan(&writes); err != nil || !writes {
 			return err
 		}
 		if adoption, err := lease.ReadAdoption(ctx, conn); err != nil || adoption == nil {
 			return cmp.Or(err, ErrNotReader)
 		}
-		_, err := conn.Exec(ctx, readOnlySQL) // an adopted database has only this login
+		_, err := conn.Exec(ctx, sqlText("read_only.sql")) // an adopted database has only this login
 		return err
 	}
 	return pgxpool.NewWithConfig(ctx, config)
