@@ -27,9 +27,9 @@ func lifecycleLines() []Line {
 		{Coordination, LeaseActive, slog.LevelInfo, "the periodic summary of a living worker"},
 		{Coordination, LeaseLost, slog.LevelError, "the database refused a renewal; the process ends"},
 		{Coordination, RenewalFailed, slog.LevelWarn, "a renewal got no answer; the next uses a new connection"},
-		{Coordination, ServerChanged, slog.LevelWarn, "the server has restarted or is another one; the line says how many runs were discarded, and how many steps will be repeated"},
+		{Coordination, ServerChanged, slog.LevelWarn, "the server has restarted or is another one; the line says how many runs were aborted, and how many steps will be repeated"},
 		{Coordination, Authentication, slog.LevelWarn, "a login of the worker is refused; it claims nothing, and gives its work back"},
-		{Coordination, ProbeFailed, slog.LevelWarn, "a probe did not finish in time"},
+		{Coordination, ProbeFailed, slog.LevelWarn, "a canary did not finish in time"},
 		{Coordination, ObservationFailed, slog.LevelWarn, "a periodic check failed once"},
 		{Coordination, LooksStalled, slog.LevelError, "a periodic check keeps failing, and no outage explains it"},
 		{Coordination, ExportFailed, slog.LevelWarn, "metrics or traces did not reach their receiver"},
@@ -40,7 +40,7 @@ func lifecycleLines() []Line {
 		{Shutdown, Released, slog.LevelInfo, "the stop was clean"},
 		{Shutdown, Abandoned, slog.LevelWarn, "the stop was not clean: the lease is left to expire"},
 		{Shutdown, StageTimedOut, slog.LevelWarn, "the stop took too long: the lease is left to expire"},
-		{Shutdown, ProbeFailed, slog.LevelWarn, "the probe's queue was not removed; a peer removes it"},
+		{Shutdown, ProbeFailed, slog.LevelWarn, "the canary's queue was not removed; a peer removes it"},
 	}
 }
 
@@ -55,7 +55,7 @@ func readinessLines() []Line {
 		unready(LeaseLost, "its lease is over"),
 		unready(RenewalStalled, "no recent renewal"),
 		unready(ScanStalled, "no recent scan"),
-		unready(ProbeStalled, "no recent probe"),
+		unready(ProbeStalled, "no recent canary"),
 		unready(DatabaseDown, "a database that it needs does not answer"),
 		unready(PoolExhausted, "its service holds every connection of a pool"),
 		unready(QueueStalled, "the watchdog ends it"),
@@ -106,7 +106,7 @@ func watchdogLines() []Line {
 		verdict(Authentication, "a login of the worker has been refused for too long"),
 		verdict(RenewalStalled, "no renewal succeeded in time"),
 		verdict(ScanStalled, "no scan succeeded in time"),
-		verdict(ProbeStalled, "no probe finished in time"),
+		verdict(ProbeStalled, "no canary finished in time"),
 		verdict(QueueStalled, "the worker stopped claiming from a queue with work and room"),
 		verdict(FenceRefused, "the fence refused a write"),
 		verdict(CheckpointFailed, "a checkpoint could not be written"),

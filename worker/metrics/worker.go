@@ -54,7 +54,7 @@ func NewWorker(application string) *Worker {
 		Name: "kesita_worker_refused_writes_total", Help: "Writes that the fence refused: the lease was over, or the transaction too old.",
 	})
 	w.probes = registered.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "kesita_worker_probe_duration_seconds", Help: "Time of a probe through its queue and back, polling included.",
+		Name: "kesita_worker_probe_duration_seconds", Help: "Time of a canary through its queue and back, polling included.",
 		Buckets: []float64{.1, .25, .5, 1, 1.5, 2.5, 5, 10, 15},
 	}, []string{"outcome"})
 	w.steps = registered.NewHistogramVec(prometheus.HistogramOpts{
