@@ -34,8 +34,6 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
-
-	"github.com/kesita/platform/coordination/sqlfile"
 )
 
 const (

@@ -10,9 +10,6 @@ import (
 	"github.com/kesita/platform/worker/migrate"
 )
 
-// sqlText("guard.sql") is the line that a migration needs for a new table while workers of earlier releases run. Scripts may read it.
-//
-
 // adopted is what adopt prints.
 type adopted struct {
 	migrate.AdoptionReport
