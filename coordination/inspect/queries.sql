@@ -26,7 +26,8 @@ select p.proname::text, p.prosrc from pg_proc p where p.pronamespace = 'workflow
 
 -- name: publications
 -- The publications for logical replication that include the coordination schema.
-select array(select distinct quote_ident(p.pubname) from pg_publication_tables p where p.schemaname = 'workflow_coordination' order by 1)
+select array(select distinct quote_ident(p.pubname) from pg_publication_tables p
+              where p.schemaname = 'workflow_coordination' order by 1)
 
 -- name: session
 -- What the server knows about the worker's session.
@@ -52,29 +53,37 @@ begin
     for attempt in
         with place as (
             select c.oid, c.oid::regclass::text as name from pg_class c join pg_namespace n on n.oid = c.relnamespace
-             where c.relkind in ('r', 'p', 'f') and n.nspname not like 'pg\_%' and n.nspname not in ('information_schema', 'workflow_coordination')
-               and has_schema_privilege(n.oid, 'USAGE') and format('%I.%I', n.nspname, c.relname) <> all (current_setting('kesita.unfenced')::text[])
-               and c.oid not in (select i.inhrelid from pg_inherits i join pg_class p on p.oid = i.inhrelid and p.relkind in ('r', 'p', 'f') order by 1 desc offset 100)
+             where c.relkind in ('r', 'p', 'f') and n.nspname not like 'pg\_%'
+               and n.nspname not in ('information_schema', 'workflow_coordination')
+               and has_schema_privilege(n.oid, 'USAGE')
+               and format('%I.%I', n.nspname, c.relname) <> all (current_setting('kesita.unfenced')::text[])
+               and c.oid not in (
+                       select i.inhrelid from pg_inherits i join pg_class p
+                              on p.oid = i.inhrelid and p.relkind in ('r', 'p', 'f') order by 1 desc offset 100)
         ), field as (
-            select p.oid, p.name, a.attnum, quote_ident(a.attname) as field, format_type(a.atttypid, a.atttypmod) as type,
+            select p.oid, p.name, a.attnum, quote_ident(a.attname) as field,
+                   format_type(a.atttypid, a.atttypmod) as type,
                    a.attgenerated = '' and a.attidentity <> 'a' as free
               from place p join pg_attribute a on a.attrelid = p.oid and a.attnum > 0 and not a.attisdropped
         )
         select name, write, statement from (
-            (select distinct on (oid) name, 'insert' as write, format('insert into %s (%s) select null::%s where false', name, field, type) as statement
+            (select distinct on (oid) name, 'insert' as write,
+                    format('insert into %s (%s) select null::%s where false', name, field, type) as statement
                from field where free and has_column_privilege(oid, attnum, 'INSERT') order by oid, attnum)
             union all
             (select distinct on (oid) name, 'update', format('update %s set %s = default where false', name, field)
                from field where has_column_privilege(oid, attnum, 'UPDATE') order by oid, attnum)
             union all
-            select name, 'delete', format('delete from %s where false', name) from place where has_table_privilege(oid, 'DELETE')) w
+            select name, 'delete', format('delete from %s where false', name) from place
+             where has_table_privilege(oid, 'DELETE')) w
          order by name, write
     loop
         begin
             execute attempt.statement;
             raise sqlstate 'KF000';
         exception when others then
-            answers := array_append(answers, jsonb_build_object('table', attempt.name, 'kind', attempt.write, 'code', sqlstate, 'message', sqlerrm));
+            answers := array_append(answers, jsonb_build_object('table', attempt.name, 'kind', attempt.write, 'code',
+                                                                sqlstate, 'message', sqlerrm));
         end;
     end loop;
     perform set_config('kesita.answers', to_jsonb(answers)::text, true);
@@ -83,7 +92,8 @@ $$
 
 -- name: answers
 select a."table", a.kind, a.code, a.message
-  from jsonb_to_recordset(current_setting('kesita.answers')::jsonb) as a ("table" text, kind text, code text, message text)
+  from jsonb_to_recordset(current_setting('kesita.answers')::jsonb) as a ("table" text, kind text, code text,
+                                                                          message text)
 
 -- name: identify
 select set_config('kesita.executor_id', $1, true)
@@ -96,7 +106,8 @@ select workflow_coordination.release_executor($1)
 
 -- name: expire
 -- Waits until the lease has expired.
-select pg_sleep_until(e.expires_at), e.expires_at < clock_timestamp() from workflow_coordination.executor e where e.executor_id = $1
+select pg_sleep_until(e.expires_at), e.expires_at < clock_timestamp() from workflow_coordination.executor e
+ where e.executor_id = $1
 
 -- name: revoke
 select outcome = 'recovered' from workflow_coordination.recover_executor($1, $2, 4, 100)
@@ -107,8 +118,10 @@ select outcome = 'recovered' from workflow_coordination.recover_executor($1, $2,
 select array(select e.executor_id::text from workflow_coordination.executor e
               where e.state = 'active' and e.expires_at > clock_timestamp() and to_jsonb(e) -> 'fenced_pool' = 'false'
                 and exists (select from pg_class c join pg_namespace n on n.oid = c.relnamespace
-                             where c.relkind in ('r', 'p') and n.nspname not like 'pg\_%' and n.nspname not in ('information_schema', 'workflow_coordination', $1)
-                               and not exists (select from pg_depend d where d.classid = 'pg_class'::regclass and d.objid = c.oid and d.deptype = 'e'))
+                             where c.relkind in ('r', 'p') and n.nspname not like 'pg\_%'
+                               and n.nspname not in ('information_schema', 'workflow_coordination', $1)
+                               and not exists (select from pg_depend d
+                                       where d.classid = 'pg_class'::regclass and d.objid = c.oid and d.deptype = 'e'))
               order by 1)
 
 -- name: unendable_logins
@@ -133,7 +146,8 @@ select count(*) from pg_trigger t where t.tgname = 'workflow_lease_guard'
 select pg_backend_pid(), workflow_coordination.session_start(), pg_current_xact_id()::text
 
 -- name: admit_other
--- Registers the executor $1 with a lease of $3 ms, and admits the session $4 for it. This is one statement, so that the lease lasts.
+-- Registers the executor $1 with a lease of $3 ms, and admits the session $4 for it. This is one statement, so that the
+-- lease lasts.
 select workflow_coordination.register_executor($1, $2, 'kesita-doctor', $3::bigint, $3::bigint - 1, 'doctor', 'doctor'),
        workflow_coordination.record_session($1, $4, $5, false)
 

@@ -1,15 +1,18 @@
--- The statements of package dispatch. The functions and the triggers that notify are in coordination/journal/sql/run_wake.sql.
+-- The statements of package dispatch. The functions and the triggers that notify are in
+-- coordination/journal/sql/run_wake.sql.
 
 -- name: shortened_interval
--- An expression: the polling interval, in seconds, that this process's SDK reads for a queue. It is never longer than the configured one,
--- which a probe's private queue keeps. The parameter is a JSON form of pauses.
+-- An expression: the polling interval, in seconds, that this process's SDK reads for a queue. It is never longer than
+-- the configured one, which a probe's private queue keeps. The parameter is a JSON form of pauses.
 case when name like 'kesita-probe-%' then polling_interval_sec
      else least(polling_interval_sec, greatest(0.001, ($pauses::jsonb -> 'absent' ->> name)::float8,
-                                               case when worker_concurrency is not null then ($pauses::jsonb ->> 'counting')::float8 end)) end
+                                               case when worker_concurrency is not null
+                                                   then ($pauses::jsonb ->> 'counting')::float8 end)) end
 
 -- name: take_turn
--- Sent inside a poll's transaction, before its first statement, with the queue's number and the longest wait in milliseconds. The first
--- statement waits for the peers' polls. The transaction then starts anew, so that its snapshot includes their claims.
+-- Sent inside a poll's transaction, before its first statement, with the queue's number and the longest wait in
+-- milliseconds. The first statement waits for the peers' polls. The transaction then starts anew, so that its snapshot
+-- includes their claims.
 select workflow_coordination.await_turn(%[1]d, %[2]d); commit and chain; select workflow_coordination.keep_turn(%[1]d)
 
 -- name: partitions

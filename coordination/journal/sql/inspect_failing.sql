@@ -60,7 +60,8 @@ language plpgsql stable security definer set search_path = pg_catalog, pg_temp
 set enable_seqscan = off set enable_bitmapscan = off set jit = off as $$
 begin
     return array(
-        (select a.workflow_id from workflow_coordination.wait a where a.kind = 'time' order by a.since desc limit p_limit)
+        (select a.workflow_id from workflow_coordination.wait a where a.kind = 'time' order by a.since desc
+          limit p_limit)
         union
         (select s.workflow_id from workflow_coordination.slow_step s where s.fault <> '' limit p_limit));
 end
@@ -84,7 +85,8 @@ language sql stable set search_path = pg_catalog, pg_temp as $$
                 where a.kind = 'time'
                union all
                select s.step, s.try - (not s.pausing)::integer, s.fault,
-                      coalesce(s.error, (select a.error from workflow_coordination.wait a where a.workflow_id = p_workflow)),
+                      coalesce(s.error, (
+                          select a.error from workflow_coordination.wait a where a.workflow_id = p_workflow)),
                       s.since, s.noted_at, s.next_at
                  from workflow_coordination.slow_step s
                 where s.workflow_id = p_workflow and s.fault <> '' and w.status = 'PENDING'
@@ -130,7 +132,8 @@ set enable_seqscan = off set jit = off as $$
 begin
     return exists (
         with move as materialized (select * from workflow_coordination.takeover t where t.workflow_id = p_workflow)
-        select from (select status, recovery_attempts from dbos.workflow_status where workflow_uuid = p_workflow offset 0) w,
+        select from (select status, recovery_attempts from dbos.workflow_status
+                      where workflow_uuid = p_workflow offset 0) w,
                     workflow_coordination.set_aside s, workflow_coordination.failure f
          where w.status = 'MAX_RECOVERY_ATTEMPTS_EXCEEDED'
            and s.workflow_id = p_workflow and s.reason = 'attempts_exhausted'
@@ -139,7 +142,8 @@ begin
            and w.recovery_attempts <= (
                    select count(*) from move m
                     where m.cause = 'stray' and m.refund = 0
-                      and m.takeover_id > all (select r.takeover_id from move r where r.action in ('retried', 'granted'))));
+                      and m.takeover_id > all (
+                              select r.takeover_id from move r where r.action in ('retried', 'granted'))));
 end
 $$;
 

@@ -7,7 +7,8 @@ select workflow_coordination.declare_failure_settings($1, $2)
 select r.workflow_id, r.step, r.try, r.fault, r.since, r.next_at from workflow_coordination.retrying_steps($1) r
 
 -- name: ids
-select array(select r.workflow_id from workflow_coordination.retrying_steps(workflow_coordination.retry_candidates(null)) r)
+select array(select r.workflow_id
+               from workflow_coordination.retrying_steps(workflow_coordination.retry_candidates(null)) r)
 
 -- name: groups
 select r.name, r.queue, r.step, r.fault, count(*) as workflows, max(r.try) as try, min(r.since) as since,

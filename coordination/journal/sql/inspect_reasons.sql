@@ -62,7 +62,8 @@ begin
         end if;
         at := case when start = 0 then (workflow_coordination.gob_number(stream, 0))[2] + 3 + length(type_name)
                    else (workflow_coordination.gob_number(stream, start))[2] end;
-        at := (workflow_coordination.gob_number(stream, (workflow_coordination.gob_number(stream, at))[2]))[2]; -- past the type and the size
+        -- Past the type and the size.
+        at := (workflow_coordination.gob_number(stream, (workflow_coordination.gob_number(stream, at))[2]))[2];
         for i in 1 .. most loop
             exit when at >= length(stream) - 1;
             read := workflow_coordination.gob_number(stream, at + 1);
@@ -71,7 +72,8 @@ begin
                 return convert_from(field, 'UTF8');
             end if;
             at := read[2];
-            if length(field) = read[1] and encode(substring(field for 2000), 'escape') !~ '[\x01-\x08]|\\000' then -- otherwise the field is a number
+            -- Otherwise the field is a number.
+            if length(field) = read[1] and encode(substring(field for 2000), 'escape') !~ '[\x01-\x08]|\\000' then
                 fields := fields || ' ' || convert_from(field, 'UTF8');
                 at := at + read[1];
             end if;
@@ -101,7 +103,8 @@ begin
     return left(regexp_replace(head,
                     '(?:[ -/:-@[-`{-~\n]*(?:[\w.+-]+@[\w.-]+|[\w-]*\d[\w-]*|[a-z]+_[a-z]*[A-Z][A-Za-z]{7,})[ -/:-@[-`{-~\n]*)+'
                     '|[a-z] (?:"[^" ]*"|''[^'' ]*'')', ' ', 'g'), 600)
-        || coalesce(substring(head from '(?:HTTP|http|[Ss]tatus|[Cc]ode|answered)[ :=]+[1-5]\d\d\M|SQLSTATE \w{5}|(?:relation|constraint|column) "[^"]*"'), '');
+        || coalesce(substring(head
+            from '(?:HTTP|http|[Ss]tatus|[Cc]ode|answered)[ :=]+[1-5]\d\d\M|SQLSTATE \w{5}|(?:relation|constraint|column) "[^"]*"'), '');
 end
 $$;
 
@@ -109,20 +112,25 @@ $$;
 -- That is the step that the worker recorded. For a plain DBOS workflow none is recorded, so it is the
 -- latest step whose error is a part of p_error, or else the last step if that failed. The timer that
 -- follows a wait of the SDK does not count as a step. Only the last 50 steps are searched.
-create or replace function workflow_coordination.failed_step(p_workflow text, p_error text, out number integer, out name text)
+create or replace function workflow_coordination.failed_step(
+    p_workflow text, p_error text, out number integer, out name text)
 language plpgsql stable set search_path = pg_catalog, pg_temp as $$
 declare
     one record;
 begin
-    select f.step_number, f.step into number, name from workflow_coordination.failure f where f.workflow_id = p_workflow and f.step_number is not null;
+    select f.step_number, f.step into number, name from workflow_coordination.failure f
+     where f.workflow_id = p_workflow and f.step_number is not null;
     if found then
         return;
     end if;
-    for one in select * from (select o.function_id, o.function_name, o.error, row_number() over (order by o.function_id desc) as place
-                                from dbos.operation_outputs o where o.workflow_uuid = p_workflow order by o.function_id desc limit 50) recent
+    for one in select * from (
+            select o.function_id, o.function_name, o.error, row_number() over (order by o.function_id desc) as place
+                                from dbos.operation_outputs o where o.workflow_uuid = p_workflow
+                               order by o.function_id desc limit 50) recent
                 where recent.error <> ''
     loop
-        if one.place = 1 or one.place = 2 and one.function_name in ('DBOS.recv', 'DBOS.getEvent') and number is null then
+        if one.place = 1 or one.place = 2 and one.function_name in ('DBOS.recv', 'DBOS.getEvent')
+           and number is null then
             number := one.function_id;
             name := one.function_name;
         end if;
@@ -142,7 +150,8 @@ language plpgsql stable set search_path = pg_catalog, pg_temp as $$
 declare
     stored text;
 begin
-    select coalesce((select o.error from dbos.workflow_output o where o.workflow_uuid = p_workflow), w.error, '') into stored
+    select coalesce((select o.error from dbos.workflow_output o where o.workflow_uuid = p_workflow), w.error, '')
+      into stored
       from dbos.workflow_status w where w.workflow_uuid = p_workflow and (w.status = 'ERROR') is true;
     return workflow_coordination.error_text(stored);
 end
@@ -150,11 +159,14 @@ $$;
 
 -- step_failures returns the steps of a workflow that ended with an error. fatal marks the step at
 -- which the workflow failed.
-create or replace function workflow_coordination.step_failures(p_workflow text) returns table (number integer, name text, fatal boolean)
-language plpgsql stable security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
+create or replace function workflow_coordination.step_failures(p_workflow text)
+returns table (number integer, name text, fatal boolean)
+language plpgsql stable security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off
+set jit = off as $$
 declare
     error_text constant text := workflow_coordination.workflow_error(p_workflow);
-    last constant integer := case when error_text is not null then (workflow_coordination.failed_step(p_workflow, error_text)).number end;
+    last constant integer := case when error_text is not null
+        then (workflow_coordination.failed_step(p_workflow, error_text)).number end;
 begin
     return query select o.function_id, o.function_name, (o.function_id = last) is true
                    from dbos.operation_outputs o where o.workflow_uuid = p_workflow and o.error <> '';
@@ -166,18 +178,21 @@ $$;
 -- reason if they have the same name, and the same shape of their step's name, fault and error.
 create or replace function workflow_coordination.failure_reasons(p_workflows text[])
 returns table (workflow_id text, step text, fault text, same_as text)
-language plpgsql stable security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
+language plpgsql stable security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off
+set jit = off as $$
 begin
     return query
     with failed as materialized (
-        select i.id, i.place, workflow_coordination.workflow_error(i.id) as error from unnest(p_workflows) with ordinality i (id, place)
+        select i.id, i.place, workflow_coordination.workflow_error(i.id) as error
+          from unnest(p_workflows) with ordinality i (id, place)
     ), described as materialized (
         select d.id, d.place, d.error, coalesce(s.name, '') as step,
                (select w.name from dbos.workflow_status w where w.workflow_uuid = d.id) as name,
                coalesce((select f.fault from workflow_coordination.failure f where f.workflow_id = d.id), '') as fault
           from failed d, workflow_coordination.failed_step(d.id, d.error) s where d.error is not null
         union all
-        select d.id, d.place, '', f.step, (select w.name from dbos.workflow_status w where w.workflow_uuid = d.id), f.fault
+        select d.id, d.place, '', f.step, (select w.name from dbos.workflow_status w where w.workflow_uuid = d.id),
+               f.fault
           from failed d, lateral (select * from workflow_coordination.failure p where p.workflow_id = d.id offset 0) f
          where d.error is null and workflow_coordination.has_only_panicked(d.id)
     )
@@ -192,13 +207,16 @@ $$;
 
 -- sleep_ends returns when each workflow.Sleep of a workflow ends. The SDK's own sleeps have that time
 -- in a column that the reader may see, but workflow.Sleep records it as the step's result.
-create or replace function workflow_coordination.sleep_ends(p_workflow text) returns table (number integer, until timestamptz)
-language plpgsql stable security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
+create or replace function workflow_coordination.sleep_ends(p_workflow text)
+returns table (number integer, until timestamptz)
+language plpgsql stable security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off
+set jit = off as $$
 begin
     return query
     select s.function_id, to_timestamp(s.result::bigint / 1000.0)
       from (select o.function_id, encode(decode(o.output, 'base64'), 'escape') as result from dbos.operation_outputs o
-             where o.workflow_uuid = p_workflow and o.function_name = 'DBOS.sleep' and o.started_at_epoch_ms = o.completed_at_epoch_ms
+             where o.workflow_uuid = p_workflow and o.function_name = 'DBOS.sleep'
+               and o.started_at_epoch_ms = o.completed_at_epoch_ms
                and o.output ~ '^[A-Za-z0-9+/]{18}(==|[A-Za-z0-9+/]=)$' offset 0) s
      where s.result ~ '^\d{13,14}$';
 end

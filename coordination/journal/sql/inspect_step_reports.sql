@@ -3,8 +3,10 @@
 
 -- note_failure records why a workflow of this executor is about to fail. p_step is empty if the
 -- error did not come from a step.
-create or replace function workflow_coordination.note_failure(p_executor uuid, p_workflow text, p_step text, p_fault text, p_number integer default -1)
-returns void language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
+create or replace function workflow_coordination.note_failure(
+    p_executor uuid, p_workflow text, p_step text, p_fault text, p_number integer default -1)
+returns void language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off
+    set jit = off as $$
 begin
     perform workflow_coordination.hold_lease(p_executor);
     insert into workflow_coordination.failure (workflow_id, step, fault, step_number)
@@ -20,7 +22,8 @@ $$;
 create or replace function workflow_coordination.blocker_of(p_sessions integer[]) returns text
 language sql set search_path = pg_catalog, pg_temp as $$
     with recursive ahead (pid) as (
-        select unnest(pg_blocking_pids(s)) from unnest(p_sessions) s union select unnest(pg_blocking_pids(a.pid)) from ahead a
+        select unnest(pg_blocking_pids(s)) from unnest(p_sessions) s union select unnest(pg_blocking_pids(a.pid))
+          from ahead a
     )
     select (select l.virtualxid from pg_locks l where l.pid = a.pid and l.virtualxid = l.virtualtransaction)
       from ahead a where pg_blocking_pids(a.pid) = '{}' order by a.pid limit 1
@@ -34,18 +37,23 @@ language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 begin
     perform workflow_coordination.hold_lease(p_executor);
     with before as (
-        delete from workflow_coordination.slow_step s where s.executor_id = p_executor returning s.workflow_id, s.step, s.blocker
+        delete from workflow_coordination.slow_step s where s.executor_id = p_executor
+               returning s.workflow_id, s.step, s.blocker
     )
-    insert into workflow_coordination.slow_step (executor_id, workflow_id, step, since, try, pausing, fault, host, called_at, blocker, error, next_at)
+    insert into workflow_coordination.slow_step (executor_id, workflow_id, step, since, try, pausing, fault, host,
+                                                 called_at, blocker, error, next_at)
     select p_executor, n.workflow_id, n.step, now() - n.age_ms * interval '1 ms', n.try, n.pausing, n.fault, n.host,
            case when n.host <> '' then now() - n.call_ms * interval '1 ms' end,
-           case when n.pausing then (select min(b.blocker) from before b where (b.workflow_id, b.step) = (n.workflow_id, n.step))
+           case when n.pausing then (
+               select min(b.blocker) from before b where (b.workflow_id, b.step) = (n.workflow_id, n.step))
                 else workflow_coordination.blocker_of(n.sessions) end,
            n.error, case when n.pausing then now() + n.next_ms * interval '1 ms' end
-      from jsonb_to_recordset(p_steps) n (workflow_id text, step text, age_ms bigint, try integer, pausing boolean, fault text, host text,
+      from jsonb_to_recordset(p_steps) n (workflow_id text, step text, age_ms bigint, try integer, pausing boolean,
+                                          fault text, host text,
                                           call_ms bigint, sessions integer[], error text, next_ms bigint);
     delete from workflow_coordination.slow_step s where s.slow_step_id = any (array(
         select o.slow_step_id from workflow_coordination.slow_step o
-         where (select e.state <> 'active' from workflow_coordination.executor e where e.executor_id = o.executor_id) for update skip locked));
+         where (select e.state <> 'active' from workflow_coordination.executor e where e.executor_id = o.executor_id)
+           for update skip locked));
 end
 $$;

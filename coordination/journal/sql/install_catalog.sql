@@ -30,7 +30,8 @@ create or replace function workflow_coordination.journal_states() returns table 
 language sql stable set search_path = pg_catalog, pg_temp as $$
     select a.attrelid::regclass, string_agg(quote_ident(a.attname), ', ') from pg_attribute a
      where a.attrelid = any ('{dbos.workflow_status, dbos.operation_outputs, dbos.queues, dbos.application_versions, dbos.workflow_schedules}'::regclass[])
-       and a.attnum > 0 and not a.attisdropped and a.attname !~ '^(inputs|output|error|request|attributes|context|assumed_role|authenticated_.*)$'
+       and a.attnum > 0 and not a.attisdropped
+       and a.attname !~ '^(inputs|output|error|request|attributes|context|assumed_role|authenticated_.*)$'
      group by 1
 $$;
 
@@ -55,7 +56,8 @@ begin
         end if;
     end loop;
     perform workflow_coordination.guard_table(('workflow_coordination.' || own)::regclass)
-       from unnest(array['wait', 'message', 'message_key', 'notice', 'declaration', 'promotion', 'schedule', 'schedule_worker', 'schedule_tick']) own;
+       from unnest(array['wait', 'message', 'message_key', 'notice', 'declaration', 'promotion', 'schedule',
+                         'schedule_worker', 'schedule_tick']) own;
     -- The SDK sends many updates that match no row. After each step it sets the workflow's executor
     -- if that differs, which it almost never does. And it writes a result with "on conflict do
     -- update", which fires the update trigger even for a plain insert.
@@ -74,9 +76,11 @@ declare
     parts constant text[] := parse_ident(p_table);
 begin
     if cardinality(parts) is distinct from 2 then
-        raise exception 'name the table as schema.table, not as %', quote_nullable(p_table) using errcode = 'invalid_name';
+        raise exception 'name the table as schema.table, not as %',
+            quote_nullable(p_table) using errcode = 'invalid_name';
     elsif parts[1] in ('dbos', 'workflow_coordination', 'workflow_migration') then
-        raise exception '% cannot be exempted: the schema belongs to the journal or to Kesita', p_table using errcode = 'invalid_parameter_value';
+        raise exception '% cannot be exempted: the schema belongs to the journal or to Kesita',
+            p_table using errcode = 'invalid_parameter_value';
     end if;
     insert into workflow_coordination.exemption values (parts[1], parts[2]) on conflict do nothing;
 end

@@ -7,7 +7,8 @@
 create or replace function workflow_coordination.operator_pause(p_queue text, p_paused boolean) returns boolean
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
-    known constant boolean := exists (select from dbos.queues q where q.name = p_queue and q.name not like 'kesita-probe-%');
+    known constant boolean := exists (
+        select from dbos.queues q where q.name = p_queue and q.name not like 'kesita-probe-%');
 begin
     if p_paused then
         insert into workflow_coordination.paused_queue (queue_name) select p_queue where known on conflict do nothing;

@@ -28,14 +28,19 @@ select workflow_coordination.operator_cancel($1)
 select workflow_coordination.operator_retry_failed($1)
 
 -- name: retry_obstacles
-select coalesce(array_agg(id) filter (where workflow_coordination.is_overdue(id) and not called_off), '{}'), coalesce(array_agg(id) filter (where called_off), '{}')
+select coalesce(array_agg(id) filter (where workflow_coordination.is_overdue(id) and not called_off), '{}'),
+       coalesce(array_agg(id) filter (where called_off), '{}')
   from unnest($1::text[]) id, workflow_coordination.is_called_off(id) called_off
 
 -- name: retry_doubts
-select coalesce(array_agg(id) filter (where (workflow_coordination.failed_step(id, workflow_coordination.workflow_error(id))).number is null
-                                        and exists (select from dbos.operation_outputs o where o.workflow_uuid = id offset 0)), '{}'),
+select coalesce(array_agg(id)
+           filter (where (workflow_coordination.failed_step(id,
+                                                            workflow_coordination.workflow_error(id))).number is null
+                                        and exists (select from dbos.operation_outputs o
+                                                     where o.workflow_uuid = id offset 0)), '{}'),
        coalesce(array_agg(id) filter (where workflow_coordination.ambiguous_message(id, array(
-                                          select f.step from workflow_coordination.forgotten_by_retry(id) f where f.succeeded)) is not null), '{}')
+                                          select f.step from workflow_coordination.forgotten_by_retry(id) f
+                                           where f.succeeded)) is not null), '{}')
   from unnest($1::text[]) id where workflow_coordination.status_of(id) = 'ERROR'
 
 -- name: overdue
@@ -54,16 +59,20 @@ select count(*) from unnest($1::text[]) id, workflow_coordination.forgotten_by_r
 -- below an unfinished workflow of package workflow. "offset 0" keeps each look-up on its index.
 with recursive family (id, class_name, ended) as (
     select w.workflow_uuid, w.class_name, w.status in ('SUCCESS', 'ERROR', 'CANCELLED')
-      from unnest($1::text[]) i (id), lateral (select workflow_uuid, class_name, status from dbos.workflow_status where workflow_uuid = i.id offset 0) w
+      from unnest($1::text[]) i (id), lateral (
+               select workflow_uuid, class_name, status from dbos.workflow_status where workflow_uuid = i.id offset 0) w
     union
     select c.workflow_uuid, c.class_name, c.status in ('SUCCESS', 'ERROR', 'CANCELLED')
-      from family f, lateral (select workflow_uuid, class_name, status from dbos.workflow_status where parent_workflow_id = f.id offset 0) c
+      from family f, lateral (select workflow_uuid, class_name, status from dbos.workflow_status
+                               where parent_workflow_id = f.id offset 0) c
      where f.class_name = 'Definition' or f.ended
 )
 select count(*) from (select id from family where not ended except select unnest($1::text[])) added
 
 -- name: unfinished_below
-select array(select distinct d.id from unnest($1::text[]) i (id), workflow_coordination.nearest_descendants(i.id, '{SUCCESS,ERROR,CANCELLED}') d
+select array(select distinct d.id
+           from unnest($1::text[]) i (id),
+                workflow_coordination.nearest_descendants(i.id, '{SUCCESS,ERROR,CANCELLED}') d
               where d.status in ('ENQUEUED', 'PENDING', 'DELAYED', 'SUSPENDED') order by 1)
 
 -- name: assign_to_revoked_lease
@@ -91,5 +100,6 @@ select workflow_coordination.note_change($1)
 -- name: duplicate
 -- Whether another workflow has taken the deduplication ID of a quarantined one in the meantime.
 select exists (select from workflow_coordination.set_aside q join dbos.workflow_status w
-                  on w.queue_name = coalesce(nullif(q.queue_name, ''), '_dbos_internal_queue') and w.deduplication_id = q.deduplication_id
+                  on w.queue_name = coalesce(nullif(q.queue_name, ''), '_dbos_internal_queue')
+                      and w.deduplication_id = q.deduplication_id
                 where q.workflow_id = $1 and w.workflow_uuid <> q.workflow_id)

@@ -15,7 +15,8 @@ create table if not exists workflow_coordination.handover (
 -- do not, so nobody waits for them.
 create or replace function workflow_coordination.accept_handovers(p_executor uuid) returns void
 language sql security definer set search_path = pg_catalog, pg_temp as $$
-    update workflow_coordination.executor e set hands_over = true where e.executor_id = p_executor and (e.worker_login = session_user or e.any_login)
+    update workflow_coordination.executor e set hands_over = true
+     where e.executor_id = p_executor and (e.worker_login = session_user or e.any_login)
 $$;
 
 -- request_handover is the trigger for a workflow that returns to its queue other than from a wait.
@@ -25,7 +26,8 @@ declare
     former constant uuid := workflow_coordination.executor_of(old.executor_id);
 begin
     insert into workflow_coordination.handover (workflow_id, executor_id)
-    select old.workflow_uuid, e.executor_id from workflow_coordination.executor e where e.executor_id = former and e.state = 'active' and e.hands_over
+    select old.workflow_uuid, e.executor_id from workflow_coordination.executor e
+     where e.executor_id = former and e.state = 'active' and e.hands_over
     on conflict (workflow_id) do update set executor_id = excluded.executor_id;
     return null;
 end
@@ -39,9 +41,11 @@ create or replace function workflow_coordination.take_handovers(p_executor uuid,
 language sql security definer set search_path = pg_catalog, pg_temp as $$
     delete from workflow_coordination.handover where workflow_id = any (array(
         select h.workflow_id from workflow_coordination.handover h
-         where (select e.state <> 'active' from workflow_coordination.executor e where e.executor_id = h.executor_id) for update skip locked));
+         where (select e.state <> 'active' from workflow_coordination.executor e where e.executor_id = h.executor_id)
+           for update skip locked));
     select array(select h.workflow_id from workflow_coordination.handover h
-                  where h.executor_id = p_executor and h.since <= clock_timestamp() - p_age_ms * interval '1 ms' limit 10000 for update skip locked)
+                  where h.executor_id = p_executor and h.since <= clock_timestamp() - p_age_ms * interval '1 ms'
+                  limit 10000 for update skip locked)
 $$;
 
 -- confirm_handovers lets other workers claim the workflows.
@@ -49,5 +53,7 @@ $$;
 create or replace function workflow_coordination.confirm_handovers(p_executor uuid, p_workflows text[]) returns void
 language sql security definer set search_path = pg_catalog, pg_temp as $$
     delete from workflow_coordination.handover h
-     where h.executor_id = (select executor_id from workflow_coordination.hold_lease(p_executor)) and h.workflow_id = any (p_workflows)
+     where h.executor_id = (
+               select executor_id from workflow_coordination.hold_lease(p_executor))
+                  and h.workflow_id = any (p_workflows)
 $$;

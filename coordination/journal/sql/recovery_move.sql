@@ -6,7 +6,8 @@ create or replace function workflow_coordination.history_mark(p_workflow text) r
 language sql stable security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
     select concat_ws(':', (select w.created_at from dbos.workflow_status w where w.workflow_uuid = p_workflow),
                      count(*), max(o.function_id), sum(o.started_at_epoch_ms), sum(o.completed_at_epoch_ms),
-                     (select a.step || ' ' || a.step_name from workflow_coordination.wait a where a.workflow_id = p_workflow))
+                     (select a.step || ' ' || a.step_name from workflow_coordination.wait a
+                       where a.workflow_id = p_workflow))
       from dbos.operation_outputs o where o.workflow_uuid = p_workflow
 $$;
 
@@ -21,7 +22,8 @@ $$;
 --
 -- Locks: the caller's lease FOR KEY SHARE, then the workflow's row, SKIP LOCKED. The lock is FOR UPDATE
 -- so that it also conflicts with a transaction that is inserting a checkpoint.
-create or replace function workflow_coordination.move_to_version(p_executor uuid, p_workflow text, p_from text, p_mark text) returns text
+create or replace function workflow_coordination.move_to_version(
+    p_executor uuid, p_workflow text, p_from text, p_mark text) returns text
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 declare
     own workflow_coordination.executor := workflow_coordination.hold_lease(p_executor);
@@ -30,7 +32,8 @@ begin
     select w.status, w.application_version, w.application_name into found_row from dbos.workflow_status w
      where w.workflow_uuid = p_workflow for update skip locked;
     if not found then
-        return case when exists (select from dbos.workflow_status w where w.workflow_uuid = p_workflow) then 'held' else 'gone' end;
+        return case when exists (select from dbos.workflow_status w where w.workflow_uuid = p_workflow) then 'held'
+            else 'gone' end;
     elsif found_row.status in ('SUCCESS', 'ERROR', 'CANCELLED') or found_row.application_version is distinct from p_from
        or coalesce(found_row.application_name, '') not in ('', own.application_name) then
         return 'gone';
@@ -53,8 +56,10 @@ create or replace function workflow_coordination.note_moves(p_executor uuid, p_k
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 begin
     perform workflow_coordination.hold_lease(p_executor);
-    update workflow_coordination.declaration d set kept_versions = coalesce(p_kept, '{}') where d.executor_id = p_executor and d.kept_versions is null;
-    insert into workflow_coordination.misfit (workflow_id, executor_id) select unnest(p_left), p_executor on conflict do nothing;
+    update workflow_coordination.declaration d set kept_versions = coalesce(p_kept, '{}')
+     where d.executor_id = p_executor and d.kept_versions is null;
+    insert into workflow_coordination.misfit (workflow_id, executor_id)
+    select unnest(p_left), p_executor on conflict do nothing;
 end
 $$;
 

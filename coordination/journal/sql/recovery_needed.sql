@@ -15,7 +15,8 @@ create table if not exists workflow_coordination.shared_child (
 create or replace function workflow_coordination.share_child(p_workflow text, p_child text) returns void
 language plpgsql set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 begin
-    perform from dbos.workflow_status w where w.workflow_uuid = p_child and (w.completed_at is not null) is true for key share;
+    perform from dbos.workflow_status w
+      where w.workflow_uuid = p_child and (w.completed_at is not null) is true for key share;
     insert into workflow_coordination.shared_child values (p_workflow, p_child) on conflict do nothing;
 end
 $$;
@@ -25,9 +26,12 @@ $$;
 create or replace function workflow_coordination.note_sdk_child() returns trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 begin
-    if new.function_name <> 'DBOS.getResult' and new.child_workflow_id <> concat(new.workflow_uuid, '-', new.function_id) then -- not a generated ID
+    -- Not a generated ID.
+    if new.function_name <> 'DBOS.getResult'
+       and new.child_workflow_id <> concat(new.workflow_uuid, '-', new.function_id) then
         perform workflow_coordination.share_child(new.workflow_uuid, w.workflow_uuid) from dbos.workflow_status w
-          where w.workflow_uuid = new.child_workflow_id and (w.parent_workflow_id is distinct from new.workflow_uuid or w.completed_at is not null);
+          where w.workflow_uuid = new.child_workflow_id
+            and (w.parent_workflow_id is distinct from new.workflow_uuid or w.completed_at is not null);
     end if;
     return null;
 end
@@ -41,9 +45,12 @@ language plpgsql stable set search_path = pg_catalog, pg_temp set enable_seqscan
 begin
     return query
     with child as materialized (
-        select w.parent_workflow_id, w.created_at, w.completed_at from dbos.workflow_status w where w.workflow_uuid = p_workflow
+        select w.parent_workflow_id, w.created_at, w.completed_at from dbos.workflow_status w
+         where w.workflow_uuid = p_workflow
     ), starter (id, forgot) as (
-        select c.parent_workflow_id, (select o.function_name = 'kesita.continued' and o.completed_at_epoch_ms > c.completed_at from dbos.operation_outputs o
+        select c.parent_workflow_id, (
+                   select o.function_name = 'kesita.continued' and o.completed_at_epoch_ms > c.completed_at
+                     from dbos.operation_outputs o
                                        where o.workflow_uuid = c.parent_workflow_id and o.function_id = 0)
           from child c
         union all
@@ -51,9 +58,11 @@ begin
         union all
         select a.workflow_id, false from workflow_coordination.wait a where a.subject = p_workflow and a.kind = 'child'
     )
-    select s.id from starter s where s.forgot is not true and workflow_coordination.status_of(s.id) not in ('SUCCESS', 'ERROR', 'CANCELLED')
+    select s.id from starter s
+     where s.forgot is not true and workflow_coordination.status_of(s.id) not in ('SUCCESS', 'ERROR', 'CANCELLED')
     union all
-    select f from starter s, child c, workflow_coordination.unfinished_forks(s.id, c.created_at) f where s.id is not null;
+    select f from starter s, child c, workflow_coordination.unfinished_forks(s.id, c.created_at) f
+     where s.id is not null;
 end
 $$;
 
@@ -70,12 +79,15 @@ language plpgsql set search_path = pg_catalog, pg_temp set enable_seqscan = off 
 declare
     doomed text[] := array(
         with recursive erased (id, created_at, derived) as (
-            select i.id, coalesce((select w.created_at from dbos.workflow_status w where w.workflow_uuid = i.id), 0), false from unnest(p_ids) i (id)
+            select i.id, coalesce((select w.created_at from dbos.workflow_status w where w.workflow_uuid = i.id), 0),
+                   false from unnest(p_ids) i (id)
             union
             select d.workflow_uuid, d.created_at, true
-              from erased e, lateral (select workflow_uuid, created_at from dbos.workflow_status where forked_from = e.id
+              from erased e, lateral (
+                       select workflow_uuid, created_at from dbos.workflow_status where forked_from = e.id
                                       union all
-                                      select workflow_uuid, created_at from dbos.workflow_status where parent_workflow_id = e.id and e.derived offset 0) d
+                                      select workflow_uuid, created_at from dbos.workflow_status
+                                       where parent_workflow_id = e.id and e.derived offset 0) d
              where d.created_at >= e.created_at
         )
         select distinct id from erased);
@@ -83,8 +95,10 @@ declare
 begin
     perform from dbos.workflow_status w where w.workflow_uuid = any (doomed) order by w.workflow_uuid for update;
     loop -- a workflow that is kept may need its own children
-        select array_agg(d.id), (min(array[d.id, n]) filter (where d.id = any (p_ids)))[1], (min(array[d.id, n]) filter (where d.id = any (p_ids)))[2]
-          into kept, needed, waiter from unnest(doomed) d (id), workflow_coordination.needed_by(d.id) n where n <> all (doomed);
+        select array_agg(d.id), (min(array[d.id, n]) filter (where d.id = any (p_ids)))[1],
+               (min(array[d.id, n]) filter (where d.id = any (p_ids)))[2]
+          into kept, needed, waiter from unnest(doomed) d (id), workflow_coordination.needed_by(d.id) n
+         where n <> all (doomed);
         if needed is not null then
             return;
         end if;

@@ -16,10 +16,13 @@ begin
            pg_has_role(c.relowner, own.nspowner, 'member') and has_schema_privilege(own.nspowner, n.oid, 'usage')
            and has_table_privilege(own.nspowner, c.oid, 'select') and has_table_privilege(own.nspowner, c.oid, 'delete')
       from pg_class c join pg_namespace n on n.oid = c.relnamespace, pg_namespace own
-     where c.relname = 'transaction_completion' and c.relkind in ('r', 'p') and c.relpersistence <> 't' and own.nspname = 'workflow_coordination'
+     where c.relname = 'transaction_completion' and c.relkind in ('r', 'p') and c.relpersistence <> 't'
+       and own.nspname = 'workflow_coordination'
        and (select count(*) from pg_attribute a
-             where a.attrelid = c.oid and (a.attname, a.atttypid) in (('workflow_id', 'text'::regtype), ('step_id', 'integer'::regtype))) = 2
-       and (n.nspname = 'dbos' or not exists (select from pg_class j where j.relname = 'dbos_migrations' and j.relnamespace = n.oid))
+             where a.attrelid = c.oid and (a.attname, a.atttypid) in (('workflow_id', 'text'::regtype),
+                                                                      ('step_id', 'integer'::regtype))) = 2
+       and (n.nspname = 'dbos' or not exists (
+               select from pg_class j where j.relname = 'dbos_migrations' and j.relnamespace = n.oid))
      order by 1;
 end
 $$;
@@ -33,7 +36,8 @@ declare
     relation text;
 begin
     for relation in select s.relation from workflow_coordination.data_sources() s where s.usable loop
-        execute format('delete from %s where workflow_id = any ($1) and ($2 is null or step_id = any ($2))', relation) using p_workflows, p_steps;
+        execute format('delete from %s where workflow_id = any ($1) and ($2 is null or step_id = any ($2))', relation)
+            using p_workflows, p_steps;
     end loop;
 end
 $$;
@@ -44,9 +48,12 @@ $$;
 create or replace function workflow_coordination.forget_steps(p_workflow text, p_steps integer[]) returns void
 language plpgsql set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 begin
-    delete from dbos.operation_outputs o where o.workflow_uuid = p_workflow and (p_steps is null or o.function_id = any (p_steps));
-    delete from dbos.workflow_events_history h where h.workflow_uuid = p_workflow and (p_steps is null or h.function_id = any (p_steps));
-    delete from workflow_coordination.closed_topic c where c.workflow_id = p_workflow and (p_steps is null or c.step = any (p_steps));
+    delete from dbos.operation_outputs o
+     where o.workflow_uuid = p_workflow and (p_steps is null or o.function_id = any (p_steps));
+    delete from dbos.workflow_events_history h
+     where h.workflow_uuid = p_workflow and (p_steps is null or h.function_id = any (p_steps));
+    delete from workflow_coordination.closed_topic c
+     where c.workflow_id = p_workflow and (p_steps is null or c.step = any (p_steps));
     delete from workflow_coordination.shared_child s where s.workflow_id = p_workflow and p_steps is null;
     perform workflow_coordination.forget_transactions(array[p_workflow], p_steps);
 end
@@ -56,7 +63,8 @@ $$;
 -- Locks: the workflows' rows first. A worker locks that row to record a step, so it records nothing
 -- once the row is gone.
 create or replace function workflow_coordination.delete_workflows(p_workflows text[]) returns integer
-language plpgsql set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmapscan = off set jit = off as $$
+language plpgsql set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmapscan = off
+set jit = off as $$
 declare
     deleted integer;
 begin
@@ -77,7 +85,8 @@ begin
     delete from workflow_coordination.wait a where a.workflow_id = any (p_workflows);
     -- A deadline may be centuries away. Workers delete the other notices within moments.
     delete from workflow_coordination.notice n where (n.due, n.notice_id) in (
-        select d.due, d.notice_id from workflow_coordination.notice d where d.workflow_id = any (p_workflows) and d.due > '-infinity' for update skip locked);
+        select d.due, d.notice_id from workflow_coordination.notice d
+         where d.workflow_id = any (p_workflows) and d.due > '-infinity' for update skip locked);
     delete from workflow_coordination.misfit m where m.workflow_id = any (p_workflows);
     delete from workflow_coordination.handover h where h.workflow_id = any (p_workflows);
     delete from workflow_coordination.waiting_claim c where c.workflow_id = any (p_workflows);
@@ -85,7 +94,8 @@ begin
     delete from workflow_coordination.set_aside q where q.workflow_id = any (p_workflows);
     delete from workflow_coordination.failure f where f.workflow_id = any (p_workflows);
     delete from workflow_coordination.slow_step s where s.slow_step_id = any (array(
-        select r.slow_step_id from workflow_coordination.slow_step r where r.workflow_id = any (p_workflows) for update skip locked));
+        select r.slow_step_id from workflow_coordination.slow_step r where r.workflow_id = any (p_workflows)
+           for update skip locked));
     return deleted;
 end
 $$;

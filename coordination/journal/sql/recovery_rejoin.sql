@@ -4,20 +4,24 @@
 
 -- check_runs returns those of the workflows p_running whose runs must be discarded, because the executor lacks the
 -- claim, or because one of the p_counts checkpoints that end with the steps p_lasts is missing. So must the parent of
--- a claim that has no run any more, because the child's handle may hold an outcome that is gone, and a run whose history
--- has been replaced p_continued times, if the server has an earlier one.
+-- a claim that has no run any more, because the child's handle may hold an outcome that is gone, and a run whose
+-- history has been replaced p_continued times, if the server has an earlier one.
 --
--- The worker itself puts back the claims of discarded runs, and those of p_discarded. This function puts back two kinds:
+-- The worker itself puts back the claims of discarded runs, and those of p_discarded. This function puts back two
+-- kinds:
 --
 --   - p_cut_off had a statement under way whose connection broke without a word from the server, so they may have
---     brought it down. That costs an attempt if p_crashed says that only a backend died, or if it is not the first time.
---     Only then are they put back, and returned.
+--     brought it down. That costs an attempt if p_crashed says that only a backend died, or if it is not the first
+--     time. Only then are they put back, and returned.
 --   - The other claims have no run any more, but the SDK may still be retrying to record an outcome whose
 --     checkpoints are gone. They are delayed by p_delay_ms, so that such an outcome meets no claim.
 --
--- Locks: the caller's lease FOR KEY SHARE, then the workflows' rows, SKIP LOCKED. A skipped claim is later found as a stray.
-create or replace function workflow_coordination.check_runs(p_executor uuid, p_running text[], p_lasts integer[], p_counts integer[], p_continued bigint[],
-    p_discarded text[], p_cut_off text[], p_crashed boolean, p_delay_ms bigint, p_max_attempts integer, p_claim_ceiling integer) returns text[]
+-- Locks: the caller's lease FOR KEY SHARE, then the workflows' rows, SKIP LOCKED. A skipped claim is later found as a
+-- stray.
+create or replace function workflow_coordination.check_runs(
+    p_executor uuid, p_running text[], p_lasts integer[], p_counts integer[], p_continued bigint[],
+    p_discarded text[], p_cut_off text[], p_crashed boolean, p_delay_ms bigint, p_max_attempts integer,
+    p_claim_ceiling integer) returns text[]
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 declare
     own constant workflow_coordination.executor := workflow_coordination.hold_lease(p_executor);
@@ -30,27 +34,37 @@ begin
          where id = any (claims) and (p_crashed or exists (
                select from workflow_coordination.takeover t
                 where t.workflow_id = id and t.cause = 'stray'
-                  and t.checkpoints = (select count(*) from dbos.operation_outputs o where o.workflow_uuid = id)))), '{PENDING}');
+                  and t.checkpoints = (select count(*) from dbos.operation_outputs o where o.workflow_uuid = id)))),
+                      '{PENDING}');
     perform workflow_coordination.judge_claims(blamed, blamed, 'stray', p_executor, p_max_attempts, p_claim_ceiling);
-    left_over := workflow_coordination.lock_work(array(select unnest(claims) except select unnest(p_running || p_discarded)), '{PENDING}', cardinality(claims));
+    left_over := workflow_coordination.lock_work(array(
+        select unnest(claims) except select unnest(p_running || p_discarded)), '{PENDING}', cardinality(claims));
     perform workflow_coordination.judge_claims(left_over, '{}', 'stray', p_executor, p_max_attempts, p_claim_ceiling);
-    update dbos.workflow_status w set status = 'DELAYED', delay_until_epoch_ms = floor(extract(epoch from clock_timestamp()) * 1000) + p_delay_ms
+    update dbos.workflow_status w set status = 'DELAYED',
+           delay_until_epoch_ms = floor(extract(epoch from clock_timestamp()) * 1000) + p_delay_ms
      where w.workflow_uuid = any (left_over) and w.status = 'ENQUEUED';
     return blamed || array(
-        select distinct r.id from unnest(p_running, p_lasts, p_counts, p_continued) r (id, last_step, checkpoints, continued)
-         where r.checkpoints > (select count(*) from dbos.operation_outputs o where o.workflow_uuid = r.id and o.function_id between r.last_step - r.checkpoints + 1 and r.last_step)
+        select distinct r.id
+          from unnest(p_running, p_lasts, p_counts, p_continued) r (id, last_step, checkpoints, continued)
+         where r.checkpoints > (
+                   select count(*) from dbos.operation_outputs o
+                    where o.workflow_uuid = r.id and o.function_id between r.last_step - r.checkpoints + 1
+                      and r.last_step)
             or r.continued > 0 and not exists (
                select from dbos.operation_outputs o
-                where (o.workflow_uuid, o.function_id, o.function_name, o.output) = (r.id, 0, 'kesita.continued', workflow_coordination.encoded(to_json(r.continued))))
+                where (o.workflow_uuid, o.function_id, o.function_name, o.output)
+                      = (r.id, 0, 'kesita.continued', workflow_coordination.encoded(to_json(r.continued))))
             or r.id in (select w.parent_workflow_id from dbos.workflow_status w where w.workflow_uuid = any (left_over))
             or r.id not in (select unnest(claims)) and not exists (
-               select from dbos.workflow_status w where w.workflow_uuid = r.id and w.status = 'CANCELLED' and w.executor_id = p_executor::text));
+               select from dbos.workflow_status w
+                where w.workflow_uuid = r.id and w.status = 'CANCELLED' and w.executor_id = p_executor::text));
 end
 $$;
 
 -- is_idle returns whether an executor is connected, and holds nothing that a takeover would free. That includes an open
 -- transaction, which may hold locks or an uncommitted claim, because nothing limits one on a pool of the application.
--- A read that has only just begun does not count. The server may hide the state of another login's session, but not its locks.
+-- A read that has only just begun does not count. The server may hide the state of another login's session, but not its
+-- locks.
 create or replace function workflow_coordination.is_idle(p_executor uuid) returns boolean
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 declare
@@ -68,7 +82,8 @@ end
 $$;
 
 -- is_spared returns whether p_own must leave a lease alone although it has run out or is that of another server.
-create or replace function workflow_coordination.is_spared(p_own workflow_coordination.executor, p_lost workflow_coordination.executor) returns boolean
+create or replace function workflow_coordination.is_spared(
+    p_own workflow_coordination.executor, p_lost workflow_coordination.executor) returns boolean
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 begin
     return workflow_coordination.may_come_back(p_own, p_lost)

@@ -22,7 +22,8 @@ set enable_sort = off set jit = off as $$
 #variable_conflict use_column
 declare
     own workflow_coordination.executor := workflow_coordination.hold_lease(p_executor);
-    before_ms bigint := floor(extract(epoch from now()) * 1000) - greatest(p_age_ms, (select r.retention_ms from workflow_coordination.retention r));
+    before_ms bigint := floor(extract(epoch from now()) * 1000)
+        - greatest(p_age_ms, (select r.retention_ms from workflow_coordination.retention r));
     ids text[];
 begin
     with looked_at as materialized (
@@ -40,11 +41,14 @@ begin
          where w.status in ('SUCCESS', 'ERROR', 'CANCELLED') and coalesce(w.completed_at, before_ms) < before_ms
            and (w.application_name = own.application_name or w.application_name is null)
            and not (w.status = 'CANCELLED' and exists (select from workflow_coordination.set_aside q
-                                                        where q.workflow_id = l.id and q.settled_at is null and q.returned_at is null))
+                                                        where q.workflow_id = l.id and q.settled_at is null
+                                                          and q.returned_at is null))
            and not exists (select from dbos.workflow_status c where c.parent_workflow_id = l.id
                               and c.status not in ('SUCCESS', 'ERROR', 'CANCELLED'))
-           and case when w.was_forked_from then not exists (select from workflow_coordination.unfinished_forks(l.id, 0)) else true end
-           and case when w.parent_workflow_id is null then true else not exists (select from workflow_coordination.needed_by(l.id)) end
+           and case when w.was_forked_from then not exists (select from workflow_coordination.unfinished_forks(l.id, 0))
+               else true end
+           and case when w.parent_workflow_id is null then true else not exists (
+                   select from workflow_coordination.needed_by(l.id)) end
            for update of w skip locked
     )
     select (select count(*) from looked_at), (select array_agg(f.id) from finished f),
@@ -70,8 +74,10 @@ begin
     -- Scans remove only the private queues of their own version, so those of a version without
     -- workers are removed here.
     perform workflow_coordination.remove_probe(e.executor_id) from workflow_coordination.executor e
-      where e.executor_id = any (array(select workflow_coordination.executor_of(substr(q.name, 14)) from dbos.queues q where q.name like 'kesita-probe-%'))
-        and e.application_version <> own.application_version and (e.state <> 'active' or e.expires_at <= clock_timestamp());
+      where e.executor_id = any (array(select workflow_coordination.executor_of(substr(q.name, 14)) from dbos.queues q
+                                        where q.name like 'kesita-probe-%'))
+        and e.application_version <> own.application_version
+        and (e.state <> 'active' or e.expires_at <= clock_timestamp());
     return next;
 end
 $$;

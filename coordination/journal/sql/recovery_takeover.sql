@@ -60,15 +60,18 @@ begin
     with owner as materialized (
         select w.executor_id as id from dbos.workflow_status w
          where w.status = 'PENDING' and w.workflow_uuid <> '' and w.application_name = own.application_name
-           and (w.started_at_epoch_ms is not null or w.queue_name is null or not workflow_coordination.is_set_aside(w.workflow_uuid))
+           and (w.started_at_epoch_ms is not null or w.queue_name is null
+                or not workflow_coordination.is_set_aside(w.workflow_uuid))
         union
         select substr(q.name, 14) from dbos.queues q where q.name like 'kesita-probe-%'
     ), lost as (
         select e.* from workflow_coordination.executor e
-         where e.state <> 'active' and e.executor_id = any (array(select workflow_coordination.executor_of(o.id) from owner o))
+         where e.state <> 'active'
+           and e.executor_id = any (array(select workflow_coordination.executor_of(o.id) from owner o))
         union all
         select e.* from workflow_coordination.executor e
-         where e.state = 'active' and (e.expires_at <= clock_timestamp() or e.timeline <> own.timeline) and not workflow_coordination.is_spared(own, e)
+         where e.state = 'active' and (e.expires_at <= clock_timestamp() or e.timeline <> own.timeline)
+           and not workflow_coordination.is_spared(own, e)
     )
     select l.executor_id from lost l
      where l.application_name = own.application_name
@@ -96,7 +99,8 @@ $$;
 -- LOCKED. A later scan moves what was skipped.
 create or replace function workflow_coordination.recover_executor(
     p_scanner uuid, p_lost uuid, p_max_attempts integer, p_claim_ceiling integer)
-returns table (outcome text, cause text, reenqueued integer, held integer, quarantined text[], last_chance text[], probes_removed integer)
+returns table (outcome text, cause text, reenqueued integer, held integer, quarantined text[], last_chance text[],
+               probes_removed integer)
 language plpgsql security definer set search_path = pg_catalog, pg_temp
 set enable_seqscan = off set enable_hashjoin = off set enable_mergejoin = off set enable_sort = off
 set enable_bitmapscan = off set jit = off as $$
@@ -123,16 +127,19 @@ begin
         return next; return;
     end if;
     cause := lost.state;
-    if lost.state = 'active' and lost.expires_at > clock_timestamp() and (lost.timeline = workflow_coordination.timeline()) is not false
+    if lost.state = 'active' and lost.expires_at > clock_timestamp()
+       and (lost.timeline = workflow_coordination.timeline()) is not false
        or not by_owner and workflow_coordination.is_spared(own, lost) then
         outcome := 'alive'; return next; return;
     end if;
-    if lost.admits_sessions and (lost.state <> 'revoked' or lost.disconnected_at is null) and not workflow_coordination.disconnect(lost) then
+    if lost.admits_sessions and (lost.state <> 'revoked' or lost.disconnected_at is null)
+       and not workflow_coordination.disconnect(lost) then
         outcome := 'connected'; return next; return;
     end if;
     if lost.state = 'active' then
         cause := 'expired';
-        update workflow_coordination.executor e set state = 'revoked', revoked_at = clock_timestamp(), revoked_by = p_scanner
+        update workflow_coordination.executor e
+           set state = 'revoked', revoked_at = clock_timestamp(), revoked_by = p_scanner
          where e.executor_id = p_lost;
     end if;
     probes_removed := workflow_coordination.remove_probe(p_lost);
@@ -141,12 +148,14 @@ begin
     -- event or a stream for the workflow.
     pending := array(
         select w.workflow_uuid from dbos.workflow_status w
-         where w.status = 'PENDING' and w.executor_id = p_lost::text and w.workflow_uuid not in ('', workflow_coordination.probe_queue(p_lost))
+         where w.status = 'PENDING' and w.executor_id = p_lost::text
+           and w.workflow_uuid not in ('', workflow_coordination.probe_queue(p_lost))
            and (w.started_at_epoch_ms is not null or not workflow_coordination.is_set_aside(w.workflow_uuid))
            and w.application_name = lost.application_name
          order by w.created_at limit batch_size
            for no key update skip locked);
-    blamed := case when cause = 'released' or lost.culprits is null and workflow_coordination.met_outage(lost) then '{}' else lost.culprits end;
+    blamed := case when cause = 'released' or lost.culprits is null and workflow_coordination.met_outage(lost) then '{}'
+        else lost.culprits end;
     if lost.vanished = 'refunded' then -- it was alive, and the earlier batches have got their attempts back
         blamed := coalesce(blamed, '{}');
     elsif cardinality(pending) = batch_size and blamed = '{}' and lost.culprits is null then
@@ -163,9 +172,11 @@ begin
            coalesce(array_agg(j.workflow_id) filter (where j.action = 'quarantined'), '{}'),
            coalesce(array_agg(j.workflow_id) filter (where j.is_last_chance), '{}')
       into reenqueued, held, quarantined, last_chance
-      from (select * from workflow_coordination.judge_claims(pending, blamed, cause, p_scanner, p_max_attempts, p_claim_ceiling)
+      from (select * from workflow_coordination.judge_claims(pending, blamed, cause, p_scanner, p_max_attempts,
+                                                             p_claim_ceiling)
             union all
-            select * from workflow_coordination.judge_claims(spared, '{}', cause, p_scanner, p_max_attempts, p_claim_ceiling) where spared <> '{}') j;
+            select * from workflow_coordination.judge_claims(spared, '{}', cause, p_scanner, p_max_attempts,
+                                                             p_claim_ceiling) where spared <> '{}') j;
     outcome := 'recovered';
     return next;
 end

@@ -28,7 +28,8 @@ declare
     stopped_ms bigint;
 begin
     select * into report from workflow_coordination.waiting_claim c where c.workflow_id = p_workflow;
-    if not found or (select w.executor_id from dbos.workflow_status w where w.workflow_uuid = p_workflow) is distinct from report.executor_id::text then
+    if not found or (select w.executor_id from dbos.workflow_status w
+                      where w.workflow_uuid = p_workflow) is distinct from report.executor_id::text then
         return false;
     end if;
     select least(extract(epoch from least(now(), e.revoked_at)) * 1000,
@@ -44,20 +45,24 @@ $$;
 -- the report. As in suspend_workflow, the refunded claims of a workflow that has reached a wait no
 -- longer count towards the claim ceiling.
 -- Locks: the caller's lease FOR KEY SHARE. No workflow's row is locked.
-create or replace function workflow_coordination.note_waits(p_executor uuid, p_workflows text[], p_steps integer[]) returns void
+create or replace function workflow_coordination.note_waits(p_executor uuid, p_workflows text[], p_steps integer[])
+returns void
 language plpgsql security definer set search_path = pg_catalog, pg_temp
 set enable_seqscan = off set enable_hashjoin = off set enable_mergejoin = off set jit = off as $$
 begin
     perform workflow_coordination.hold_lease(p_executor);
-    delete from workflow_coordination.waiting_claim c where c.workflow_id = any (p_workflows) and c.executor_id = p_executor;
+    delete from workflow_coordination.waiting_claim c
+     where c.workflow_id = any (p_workflows) and c.executor_id = p_executor;
     insert into workflow_coordination.waiting_claim (workflow_id, executor_id, step)
     select n.id, p_executor, n.step from unnest(p_workflows, p_steps) n (id, step)
      where n.step is not null
-       and (select w.status = 'PENDING' and w.executor_id = p_executor::text from dbos.workflow_status w where w.workflow_uuid = n.id)
+       and (select w.status = 'PENDING' and w.executor_id = p_executor::text from dbos.workflow_status w
+             where w.workflow_uuid = n.id)
     on conflict (workflow_id) do update set executor_id = excluded.executor_id, step = excluded.step;
     update workflow_coordination.takeover t set refund = 0 where t.takeover_id = any (array(
         select r.takeover_id from workflow_coordination.takeover r
-         where r.workflow_id = any (p_workflows) and r.refund > 0 and workflow_coordination.is_waiting(r.workflow_id) for no key update skip locked));
+         where r.workflow_id = any (p_workflows) and r.refund > 0 and workflow_coordination.is_waiting(r.workflow_id)
+           for no key update skip locked));
 end
 $$;
 

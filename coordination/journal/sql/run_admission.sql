@@ -76,7 +76,8 @@ $$;
 -- A queue that has no limit named partition_* applies its rate to each partition, as in the SDK.
 create or replace function workflow_coordination.start_limits(p_queue text, p_partition text)
 returns table (kind text, allowed integer, used bigint, free_ms bigint)
-language plpgsql stable security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmapscan = off set jit = off as $$
+language plpgsql stable security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off
+set enable_bitmapscan = off set jit = off as $$
 declare
     now_ms constant bigint := floor(extract(epoch from clock_timestamp()) * 1000);
     hash constant bigint := hashtextextended(coalesce(p_partition, ''), 0);
@@ -84,16 +85,19 @@ declare
 begin
     select * into q from dbos.queues k where k.name = p_queue;
     if q.partition_rate_limit_period_sec = 0.001 then
-        return query select 'open', q.partition_rate_limit_max, count(*), null::bigint from workflow_coordination.open_workflow o
+        return query select 'open', q.partition_rate_limit_max, count(*), null::bigint
+                       from workflow_coordination.open_workflow o
                       where (o.queue_name, o.partition_hash) = (p_queue, hash);
         q.partition_rate_limit_max := null;
     end if;
     return query
     select case when l.partitioned then 'partition_rate' else 'rate' end, l.most, own.starts + plain.starts,
            least(own.oldest_ms, plain.oldest_ms) + l.period_ms
-      from (values (q.partition_queue and num_nonnulls(q.partition_concurrency, q.partition_worker_concurrency, q.partition_rate_limit_period_sec) = 0,
+      from (values (q.partition_queue and num_nonnulls(q.partition_concurrency, q.partition_worker_concurrency,
+                                                       q.partition_rate_limit_period_sec) = 0,
                     q.rate_limit_max, (q.rate_limit_period_sec * 1000)::bigint),
-                   (true, q.partition_rate_limit_max, (q.partition_rate_limit_period_sec * 1000)::bigint)) l (partitioned, most, period_ms),
+                   (true, q.partition_rate_limit_max,
+                    (q.partition_rate_limit_period_sec * 1000)::bigint)) l (partitioned, most, period_ms),
            workflow_coordination.starts_since(p_queue, case when l.partitioned then hash end, now_ms - l.period_ms) own,
            lateral (select count(*) as starts, min(w.started_at_epoch_ms) as oldest_ms from dbos.workflow_status w
                      where w.queue_name = p_queue and w.rate_limited and w.started_at_epoch_ms > now_ms - l.period_ms
@@ -194,7 +198,8 @@ $$;
 create or replace function workflow_coordination.end_admission() returns trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 begin
-    if old.class_name = 'Definition' and new.status in ('SUCCESS', 'ERROR', 'CANCELLED', 'MAX_RECOVERY_ATTEMPTS_EXCEEDED') then
+    if old.class_name = 'Definition'
+       and new.status in ('SUCCESS', 'ERROR', 'CANCELLED', 'MAX_RECOVERY_ATTEMPTS_EXCEEDED') then
         perform workflow_coordination.free_place(old.workflow_uuid, old.queue_partition_key);
         new.priority := old.priority & ~(1 << 31);
     end if;

@@ -9,19 +9,23 @@
 
 -- count_ahead counts the workflows more urgent than p_priority that a worker of p_version could
 -- claim from the given partitions. Each partition has p_places slots. Counting stops at p_enough.
-create or replace function workflow_coordination.count_ahead(p_queue text, p_version text, p_priority integer, p_partitions text[], p_places integer,
+create or replace function workflow_coordination.count_ahead(
+    p_queue text, p_version text, p_priority integer, p_partitions text[], p_places integer,
     p_enough bigint) returns bigint
-language plpgsql set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off
+language plpgsql set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmapscan = off
+set enable_sort = off
 set enable_incremental_sort = off set jit = off as $$
 begin
     return (select count(*) from (
         select from unnest(p_partitions) p (key), lateral (
                select from dbos.workflow_status w
-                where w.queue_name = p_queue and w.status = 'ENQUEUED' and w.queue_partition_key = p.key and w.priority < p_priority
+                where w.queue_name = p_queue and w.status = 'ENQUEUED' and w.queue_partition_key = p.key
+                  and w.priority < p_priority
                   and w.application_version = p_version
                 order by w.priority, w.created_at, w.workflow_uuid
                 limit greatest(p_places - (select count(*) from dbos.workflow_status r
-                                            where r.queue_name = p_queue and r.status = 'PENDING' and r.queue_partition_key = p.key), 0)) claimable
+                                            where r.queue_name = p_queue and r.status = 'PENDING'
+                                              and r.queue_partition_key = p.key), 0)) claimable
          limit p_enough) ahead);
 end
 $$;

@@ -26,7 +26,8 @@ begin
     if part <> '' and exists (select from dbos.queues q where q.name = new.queue_name
                                  and (q.concurrency is not null or q.rate_limit_max is not null)
                                  and (not q.partition_queue or q.partition_concurrency is not null
-                                      or q.partition_worker_concurrency is not null or q.partition_rate_limit_max is not null)) then
+                                      or q.partition_worker_concurrency is not null
+                                      or q.partition_rate_limit_max is not null)) then
         part := '';
     end if;
     select c.xmin = pg_current_xact_id()::xid into counted from workflow_coordination.queue_claim c
@@ -34,7 +35,8 @@ begin
     if counted then
         return null; -- this transaction has already counted its claim
     end if;
-    insert into workflow_coordination.queue_claim as c (queue_name, partition_key, claims) values (new.queue_name, part, 1)
+    insert into workflow_coordination.queue_claim as c (queue_name, partition_key, claims)
+    values (new.queue_name, part, 1)
     on conflict (queue_name, partition_key) do update set claims = c.claims + 1, claimed_at = clock_timestamp();
     return null;
 end
@@ -58,13 +60,17 @@ begin
     end if;
     return exists (
         select from dbos.queues q, workflow_coordination.application a
-         where q.name = p_queue and num_nonnulls(q.partition_concurrency, q.partition_worker_concurrency, q.partition_rate_limit_max) > 0
+         where q.name = p_queue and num_nonnulls(q.partition_concurrency, q.partition_worker_concurrency,
+                                                 q.partition_rate_limit_max) > 0
            and (q.concurrency is not null and q.concurrency <= (
-                    select count(*) from dbos.workflow_status w where w.queue_name = p_queue and w.status = 'PENDING' and w.application_name = a.application_name)
+                    select count(*) from dbos.workflow_status w
+                     where w.queue_name = p_queue and w.status = 'PENDING' and w.application_name = a.application_name)
                 or q.rate_limit_max is not null and q.rate_limit_max <= (
                     select count(*) from dbos.workflow_status w
-                     where w.queue_name = p_queue and w.rate_limited and w.status not in ('ENQUEUED', 'DELAYED') and w.application_name = a.application_name
-                       and w.started_at_epoch_ms > ((extract(epoch from now()) - q.rate_limit_period_sec) * 1000)::bigint)));
+                     where w.queue_name = p_queue and w.rate_limited and w.status not in ('ENQUEUED', 'DELAYED')
+                       and w.application_name = a.application_name
+                       and w.started_at_epoch_ms
+                           > ((extract(epoch from now()) - q.rate_limit_period_sec) * 1000)::bigint)));
 end
 $$;
 
@@ -128,7 +134,8 @@ drop function if exists workflow_coordination.limit_queues(uuid, jsonb, float8);
 -- It also promotes the current version. Workers of every release call this function at launch and
 -- then periodically, so the promotion also works after a rollback to an older release.
 -- Locks: the rows of the queues that it changes. Usually it writes nothing.
-create or replace function workflow_coordination.limit_queues(p_executor uuid, p_limits jsonb, p_poll_sec float8, p_partitions jsonb default null)
+create or replace function workflow_coordination.limit_queues(
+    p_executor uuid, p_limits jsonb, p_poll_sec float8, p_partitions jsonb default null)
 returns void
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 declare
@@ -137,43 +144,56 @@ declare
     thorough boolean;
 begin
     insert into workflow_coordination.queue_limit (executor_id, configuration, rank)
-    select p_executor, own, (select coalesce(min(l.rank) filter (where l.configuration = own), max(l.rank) + 1, 1) from workflow_coordination.queue_limit l)
+    select p_executor, own, (select coalesce(min(l.rank) filter (where l.configuration = own), max(l.rank) + 1, 1)
+                               from workflow_coordination.queue_limit l)
       from workflow_coordination.executor e,
-           jsonb_strip_nulls(jsonb_build_object('limits', p_limits, 'poll', p_poll_sec, 'partitions', nullif(p_partitions, '{}'),
-                                                'release', array[e.application_version, e.build_version, e.build_revision])) own
+           jsonb_strip_nulls(
+               jsonb_build_object('limits', p_limits, 'poll', p_poll_sec, 'partitions', nullif(p_partitions, '{}'),
+                                                'release', array[e.application_version, e.build_version,
+                                                                 e.build_revision])) own
      where e.executor_id = p_executor and (e.worker_login = session_user or e.any_login)
        and not exists (select from workflow_coordination.queue_limit l where l.executor_id = p_executor);
     launches := found;
     -- A worker searches whole backlogs when it launches, and in the last seconds of each ten minutes of its life.
     thorough := launches or (select extract(epoch from now() - e.registered_at) % 600 > 594
                                from workflow_coordination.executor e where e.executor_id = p_executor) is true;
-    if launches or exists (select from dbos.queues q where coalesce(q.rate_limit_max, q.partition_rate_limit_max) is not null)
-       or (select l.configuration @? '$.limits.* ? (@.rate > 0 || @.open > 0)' from workflow_coordination.queue_limit l where l.executor_id = p_executor) then
+    if launches or exists (
+        select from dbos.queues q where coalesce(q.rate_limit_max, q.partition_rate_limit_max) is not null)
+       or (select l.configuration @? '$.limits.* ? (@.rate > 0 || @.open > 0)' from workflow_coordination.queue_limit l
+            where l.executor_id = p_executor) then
         perform workflow_coordination.limit_starts();
     end if;
     if launches or exists (select from dbos.queues q where q.partition_queue)
-       or (select l.configuration ? 'partitions' from workflow_coordination.queue_limit l where l.executor_id = p_executor) then
+       or (select l.configuration ? 'partitions' from workflow_coordination.queue_limit l
+            where l.executor_id = p_executor) then
         perform workflow_coordination.partition_queues(thorough);
         perform workflow_coordination.search_partitions(q.name, thorough) from dbos.queues q
           where q.partition_rate_limit_period_sec = 0.001;
     end if;
     for due in
-        select n.* from (select distinct on (c.key) c.key as name, coalesce(c.value -> 'global', c.value)::integer as places,
-                                coalesce(c.value -> 'worker', c.value)::integer as worker_places, (l.configuration -> 'poll')::float8 as poll
-                           from workflow_coordination.executor e join workflow_coordination.queue_limit l using (executor_id)
+        select n.* from (select distinct on (c.key) c.key as name,
+                                coalesce(c.value -> 'global', c.value)::integer as places,
+                                coalesce(c.value -> 'worker', c.value)::integer as worker_places,
+                                (l.configuration -> 'poll')::float8 as poll
+                           from workflow_coordination.executor e
+                                join workflow_coordination.queue_limit l using (executor_id)
                                 left join workflow_coordination.declaration d using (executor_id),
                                 jsonb_each(l.configuration -> 'limits') c
                           where e.state = 'active' and e.expires_at > clock_timestamp()
-                          order by c.key, d.earlier is true, l.rank desc, places, worker_places, poll) n join dbos.queues q using (name)
-         where (q.concurrency, q.worker_concurrency, q.polling_interval_sec) is distinct from (n.places, n.worker_places, n.poll) order by n.name
+                          order by c.key, d.earlier is true, l.rank desc, places, worker_places, poll) n
+                                join dbos.queues q using (name)
+         where (q.concurrency, q.worker_concurrency, q.polling_interval_sec)
+               is distinct from (n.places, n.worker_places, n.poll) order by n.name
     loop
-        update dbos.queues q set concurrency = due.places, worker_concurrency = due.worker_places, polling_interval_sec = due.poll where q.name = due.name;
+        update dbos.queues q set concurrency = due.places, worker_concurrency = due.worker_places,
+               polling_interval_sec = due.poll where q.name = due.name;
     end loop;
     perform workflow_coordination.promote_current_version();
 end
 $$;
 
-drop function if exists workflow_coordination.observe_queues(uuid, text[], bigint), workflow_coordination.head_locked(uuid, text, bigint);
+drop function if exists workflow_coordination.observe_queues(uuid, text[], bigint),
+    workflow_coordination.head_locked(uuid, text, bigint);
 
 -- runs_in_queue counts the runs of an executor's process that occupy a slot of a queue.
 --
@@ -198,7 +218,8 @@ $$;
 create or replace function workflow_coordination.observe_queues(p_executor uuid, p_queues text[], p_running text[])
 returns table (queue text, backlog bigint, more boolean, capacity bigint, poll interval)
 language plpgsql stable security definer set search_path = pg_catalog, pg_temp
-set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off set max_parallel_workers_per_gather = 0 set jit = off as $$
+set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off set max_parallel_workers_per_gather = 0
+set jit = off as $$
 declare
     latest text := (select v.name from workflow_coordination.known_versions() v order by v.timestamp_ms desc limit 1);
 begin
@@ -212,11 +233,15 @@ begin
                  end,
                  (select 0 from workflow_coordination.paused_queue p where p.queue_name = n.name)),
            make_interval(secs => coalesce(q.polling_interval_sec, 1))
-      from workflow_coordination.executor e, unnest(p_queues) n (name) left join dbos.queues q on q.name = n.name, lateral (
-           select count(*) as seen, count(*) filter (where coalesce(w.application_version, latest) = e.application_version
-                                                       and coalesce(w.application_name, e.application_name) = e.application_name) as own
+      from workflow_coordination.executor e, unnest(p_queues) n (name) left join dbos.queues q on q.name = n.name,
+           lateral (
+           select count(*) as seen,
+                  count(*) filter (where coalesce(w.application_version, latest) = e.application_version
+                                                       and coalesce(w.application_name, e.application_name)
+                                                           = e.application_name) as own
              from (select s.application_name, s.application_version from dbos.workflow_status s
-                    where s.status = 'ENQUEUED' and s.queue_name = n.name order by s.priority, s.created_at limit 1000) w) head
+                    where s.status = 'ENQUEUED' and s.queue_name = n.name order by s.priority, s.created_at
+                    limit 1000) w) head
      where e.executor_id = p_executor;
 end
 $$;

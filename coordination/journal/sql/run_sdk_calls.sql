@@ -13,7 +13,8 @@
 create or replace function workflow_coordination.next_message_time(p_workflow text, p_topic text) returns bigint
 language plpgsql set search_path = pg_catalog, pg_temp as $$
 begin
-    return (select greatest(floor(extract(epoch from now()) * 1000), max(n.created_at_epoch_ms) + 1) from dbos.notifications n
+    return (select greatest(floor(extract(epoch from now()) * 1000), max(n.created_at_epoch_ms) + 1)
+              from dbos.notifications n
              where n.destination_uuid = p_workflow and n.topic = p_topic and not n.consumed);
 end
 $$;
@@ -27,9 +28,12 @@ declare
     one workflow_coordination.message;
 begin
     for one in select * from workflow_coordination.message m
-                where m.workflow_id = p_workflow and m.topic = coalesce(p_topic, m.topic) and m.step is null order by m.message_id for update loop
-        delete from workflow_coordination.message m where (m.workflow_id, m.topic, m.message_id) = (one.workflow_id, one.topic, one.message_id);
-        insert into dbos.notifications (message_uuid, destination_uuid, topic, message, serialization, created_at_epoch_ms)
+                where m.workflow_id = p_workflow and m.topic = coalesce(p_topic, m.topic) and m.step is null
+                order by m.message_id for update loop
+        delete from workflow_coordination.message m
+         where (m.workflow_id, m.topic, m.message_id) = (one.workflow_id, one.topic, one.message_id);
+        insert into dbos.notifications (message_uuid, destination_uuid, topic, message, serialization,
+                                        created_at_epoch_ms)
         values ('kesita-moved/' || gen_random_uuid(), p_workflow, one.topic, one.body, 'DBOS_JSON',
                 workflow_coordination.next_message_time(p_workflow, one.topic));
     end loop;
@@ -47,7 +51,8 @@ begin
         select from (select o.function_id, o.function_name from dbos.operation_outputs o
                       where o.workflow_uuid = p_workflow order by o.function_id desc limit 16) timer
          where timer.function_name = 'DBOS.sleep' and timer.function_id > 0
-           and not exists (select from dbos.operation_outputs o where o.workflow_uuid = p_workflow and o.function_id = timer.function_id - 1 offset 0));
+           and not exists (select from dbos.operation_outputs o
+                            where o.workflow_uuid = p_workflow and o.function_id = timer.function_id - 1 offset 0));
 end
 $$;
 
@@ -73,7 +78,8 @@ $$;
 -- take_message consumes the oldest unread message of a topic, from either table, for the step
 -- p_step. A message from the SDK's table is copied into ours, so that an operator's retry can mark
 -- it as unread again.
-create or replace function workflow_coordination.take_message(p_workflow text, p_topic text, p_step integer) returns setof text
+create or replace function workflow_coordination.take_message(p_workflow text, p_topic text, p_step integer)
+returns setof text
 language plpgsql set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 declare
     oldest bigint;
@@ -81,15 +87,18 @@ begin
     -- The lock comes first, so that the message cannot be moved between the two reads.
     select m.message_id into oldest from workflow_coordination.message m
      where m.workflow_id = p_workflow and m.topic = p_topic and m.step is null order by m.message_id limit 1 for update;
-    if exists (select from dbos.notifications n where n.destination_uuid = p_workflow and n.topic = p_topic and not n.consumed) then
+    if exists (select from dbos.notifications n
+                where n.destination_uuid = p_workflow and n.topic = p_topic and not n.consumed) then
         return query
             with taken as (
                 update dbos.notifications n set consumed = true
                  where not n.consumed and n.message_uuid = (
                     select f.message_uuid from dbos.notifications f
-                     where f.destination_uuid = p_workflow and f.topic = p_topic and not f.consumed order by f.created_at_epoch_ms limit 1)
+                     where f.destination_uuid = p_workflow and f.topic = p_topic and not f.consumed
+                     order by f.created_at_epoch_ms limit 1)
                 returning n.message)
-            insert into workflow_coordination.message (workflow_id, topic, body, step) select p_workflow, p_topic, t.message, p_step from taken t
+            insert into workflow_coordination.message (workflow_id, topic, body, step)
+            select p_workflow, p_topic, t.message, p_step from taken t
             returning body;
     elsif oldest is not null then
         return query update workflow_coordination.message m set step = p_step
@@ -103,7 +112,8 @@ $$;
 create or replace function workflow_coordination.notice_sdk_message() returns trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 begin
-    if exists (select from dbos.workflow_status w where w.workflow_uuid = new.destination_uuid and w.class_name = 'Definition') then
+    if exists (select from dbos.workflow_status w
+                where w.workflow_uuid = new.destination_uuid and w.class_name = 'Definition') then
         perform workflow_coordination.move_messages(new.destination_uuid, new.topic);
         new.created_at_epoch_ms := workflow_coordination.next_message_time(new.destination_uuid, new.topic);
         insert into workflow_coordination.notice (workflow_id) values (new.destination_uuid);
@@ -117,7 +127,8 @@ $$;
 create or replace function workflow_coordination.notice_sdk_timer() returns trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 begin
-    insert into workflow_coordination.notice (workflow_id) select new.workflow_uuid where workflow_coordination.waits_in_sdk(new.workflow_uuid);
+    insert into workflow_coordination.notice (workflow_id) select new.workflow_uuid
+        where workflow_coordination.waits_in_sdk(new.workflow_uuid);
     return null;
 end
 $$;
@@ -133,7 +144,8 @@ language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 begin
     if exists (select from workflow_coordination.executor e where e.state = 'active' and new.name = any (e.workflows))
        and not exists (select from workflow_coordination.executor e
-                        where e.state = 'active' and e.application_version = new.application_version and workflow_coordination.can_run(e, new.name, null)) then
+                        where e.state = 'active' and e.application_version = new.application_version
+                          and workflow_coordination.can_run(e, new.name, null)) then
         new.class_name := 'Definition';
         new.config_name := new.name;
     end if;

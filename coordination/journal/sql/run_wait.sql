@@ -28,10 +28,14 @@ create table if not exists workflow_coordination.wait (
 --   - all_of, any_of: the children of a wait for several; see run_children.sql.
 do $$
 begin
-    if not exists (select from pg_attribute a where a.attrelid = 'workflow_coordination.wait'::regclass and a.attname = 'tries') then
-        alter table workflow_coordination.wait add column tries jsonb, add column all_of text[], add column any_of text[],
-            drop constraint wait_kind_check, add constraint wait_kind_check check (kind in ('message', 'event', 'child', 'time'));
-        create index wait_any_of on workflow_coordination.wait using gin (any_of) with (fastupdate = off) where any_of is not null;
+    if not exists (select from pg_attribute a
+                    where a.attrelid = 'workflow_coordination.wait'::regclass and a.attname = 'tries') then
+        alter table workflow_coordination.wait add column tries jsonb, add column all_of text[],
+            add column any_of text[],
+            drop constraint wait_kind_check,
+                add constraint wait_kind_check check (kind in ('message', 'event', 'child', 'time'));
+        create index wait_any_of on workflow_coordination.wait using gin (any_of) with (fastupdate = off)
+            where any_of is not null;
     end if;
 end
 $$;
@@ -90,18 +94,22 @@ declare
 begin
     if p_kind = 'message' then
         return query select 'SUCCESS', m.body, '' from workflow_coordination.message m
-                      where m.workflow_id = p_subject and m.topic = p_topic and m.step is null order by m.message_id limit 1;
+                      where m.workflow_id = p_subject and m.topic = p_topic and m.step is null order by m.message_id
+                      limit 1;
         if not found then -- take_message decides which message comes first
             return query select 'SUCCESS', n.message, '' from dbos.notifications n
                           where n.destination_uuid = p_subject and n.topic = p_topic and not n.consumed limit 1;
         end if;
     elsif p_kind = 'event' then
-        return query select 'SUCCESS', e.value, '' from dbos.workflow_events e where e.workflow_uuid = p_subject and e.key = p_topic;
+        return query select 'SUCCESS', e.value, '' from dbos.workflow_events e
+                      where e.workflow_uuid = p_subject and e.key = p_topic;
     elsif p_kind = 'child' then
         child := coalesce(workflow_coordination.status_of(p_subject), 'CANCELLED');
         if child in ('SUCCESS', 'ERROR') then
-            return query select child, coalesce(max(o.output), ''), coalesce(max(o.error), '') from dbos.workflow_output o where o.workflow_uuid = p_subject;
-        elsif child = 'CANCELLED' or exists (select from workflow_coordination.set_aside s where s.workflow_id = p_subject and s.reason = 'discarded') then
+            return query select child, coalesce(max(o.output), ''), coalesce(max(o.error), '')
+                           from dbos.workflow_output o where o.workflow_uuid = p_subject;
+        elsif child = 'CANCELLED' or exists (select from workflow_coordination.set_aside s
+                                              where s.workflow_id = p_subject and s.reason = 'discarded') then
             return query select 'CANCELLED', '', '';
         end if;
     end if;
@@ -116,7 +124,8 @@ begin
     if p_kind <> 'message' then
         return query select * from workflow_coordination.answer(p_kind, p_subject, p_topic);
     else
-        return query select 'SUCCESS', body, '' from workflow_coordination.take_message(p_subject, p_topic, p_step) body;
+        return query select 'SUCCESS', body, ''
+                       from workflow_coordination.take_message(p_subject, p_topic, p_step) body;
     end if;
 end
 $$;
@@ -131,17 +140,20 @@ $$;
 --
 -- The results are those of record_step.
 -- Locks: the caller's lease, then the workflow's row.
-create or replace function workflow_coordination.suspend_workflow(p_executor text, p_workflow text, p_step integer, p_name text,
+create or replace function workflow_coordination.suspend_workflow(
+    p_executor text, p_workflow text, p_step integer, p_name text,
     p_kind text, p_subject text, p_topic text, p_until timestamptz) returns text
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 declare
     attempts bigint;
 begin
-    delete from workflow_coordination.wait a where a.workflow_id = p_workflow and (a.step, a.kind, a.subject) <> (p_step, p_kind, p_subject);
+    delete from workflow_coordination.wait a
+     where a.workflow_id = p_workflow and (a.step, a.kind, a.subject) <> (p_step, p_kind, p_subject);
     if not workflow_coordination.lock_claim(p_executor, p_workflow) then
         return 'taken';
     elsif p_kind <> '' then
-        if exists (select from dbos.operation_outputs o where o.workflow_uuid = p_workflow and o.function_id = p_step) then
+        if exists (select from dbos.operation_outputs o
+                    where o.workflow_uuid = p_workflow and o.function_id = p_step) then
             return 'recorded';
         end if;
         insert into workflow_coordination.wait (workflow_id, step, step_name, kind, subject, topic, until)
@@ -151,7 +163,8 @@ begin
     select w.recovery_attempts into attempts from dbos.workflow_status w where w.workflow_uuid = p_workflow;
     delete from workflow_coordination.set_aside s where s.workflow_id = p_workflow;
     if found then
-        perform workflow_coordination.note_move(array[p_workflow], 'suspect', 'acquitted', p_executor::uuid, greatest(attempts - 2, 0));
+        perform workflow_coordination.note_move(array[p_workflow], 'suspect', 'acquitted', p_executor::uuid,
+                                                greatest(attempts - 2, 0));
         attempts := least(attempts, 2);
     end if;
     update workflow_coordination.takeover t set refund = 0 where t.workflow_id = p_workflow and t.refund > 0;
@@ -166,11 +179,13 @@ $$;
 
 -- pause_step is suspend_workflow for the pause between two tries of a step. A step that was woken
 -- early pauses again without another try, and keeps its error.
-create or replace function workflow_coordination.pause_step(p_executor text, p_workflow text, p_step integer, p_name text, p_until timestamptz,
+create or replace function workflow_coordination.pause_step(
+    p_executor text, p_workflow text, p_step integer, p_name text, p_until timestamptz,
     p_tries jsonb) returns text
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 declare
-    why constant text := workflow_coordination.suspend_workflow(p_executor, p_workflow, p_step, p_name, 'time', p_workflow, '', p_until);
+    why constant text := workflow_coordination.suspend_workflow(p_executor, p_workflow, p_step, p_name, 'time',
+                                                                p_workflow, '', p_until);
 begin
     update workflow_coordination.wait a set since = now(), until = p_until, tries = p_tries - 'Error',
            error = coalesce(p_tries ->> 'Error', case when a.tries = p_tries then a.error end)
@@ -204,7 +219,8 @@ begin
         if gathers then
             woken := array(select id from unnest(locked) id where not workflow_coordination.await_next_child(id));
         end if;
-        update dbos.workflow_status w set status = 'ENQUEUED', updated_at = extract(epoch from clock_timestamp()) * 1000 where w.workflow_uuid = any (woken);
+        update dbos.workflow_status w set status = 'ENQUEUED', updated_at = extract(epoch from clock_timestamp()) * 1000
+         where w.workflow_uuid = any (woken);
         if locked <> due then
             return false;
         end if;
@@ -219,7 +235,8 @@ $$;
 -- attend_notices processes the oldest p_limit notices that are due and that no other worker has
 -- locked. It returns how many it completed and deleted.
 create or replace function workflow_coordination.attend_notices(p_executor uuid, p_limit integer) returns integer
-language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_sort = off set jit = off as $$
+language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_sort = off
+set jit = off as $$
 declare
     one record;
     done integer := 0;
@@ -229,8 +246,11 @@ begin
         return 0;
     end if;
     perform workflow_coordination.hold_lease(p_executor);
-    for one in select * from workflow_coordination.notice n where n.due <= now() order by n.due, n.notice_id limit p_limit for update skip locked loop
-        if isfinite(one.due) and (select w.status in ('ENQUEUED', 'PENDING', 'DELAYED') and w.workflow_deadline_epoch_ms <= ceil(extract(epoch from now()) * 1000)
+    for one in select * from workflow_coordination.notice n where n.due <= now() order by n.due, n.notice_id
+                limit p_limit for update skip locked loop
+        if isfinite(one.due) and (
+            select w.status in ('ENQUEUED', 'PENDING', 'DELAYED')
+               and w.workflow_deadline_epoch_ms <= ceil(extract(epoch from now()) * 1000)
                                     from dbos.workflow_status w where w.workflow_uuid = one.workflow_id) then
             overdue := workflow_coordination.lock_work(array[one.workflow_id], '{ENQUEUED,PENDING,DELAYED}');
             continue when workflow_coordination.cancel_workflows(overdue) = '{}';
@@ -251,23 +271,27 @@ $$;
 -- covers the workflows that this function skips.
 -- Locks: the caller's lease, then the workflows' rows, SKIP LOCKED.
 create or replace function workflow_coordination.wake_sleepers(p_executor uuid, p_limit integer) returns timestamptz
-language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_sort = off set jit = off as $$
+language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_sort = off
+set jit = off as $$
 declare
     now_ms constant bigint := floor(extract(epoch from now()) * 1000);
     own workflow_coordination.executor;
     due text[];
 begin
-    if (select w.delay_until_epoch_ms from dbos.workflow_status w where w.status = 'DELAYED' order by 1 limit 1) <= now_ms then
+    if (select w.delay_until_epoch_ms from dbos.workflow_status w where w.status = 'DELAYED' order by 1
+         limit 1) <= now_ms then
         own := workflow_coordination.hold_lease(p_executor);
         due := array(select w.workflow_uuid from dbos.workflow_status w
-                      where w.status = 'DELAYED' and w.delay_until_epoch_ms <= now_ms and w.application_name = own.application_name and w.is_debounced is not true
+                      where w.status = 'DELAYED' and w.delay_until_epoch_ms <= now_ms
+                        and w.application_name = own.application_name and w.is_debounced is not true
                       order by w.delay_until_epoch_ms limit p_limit for no key update skip locked);
         update dbos.workflow_status w set status = 'ENQUEUED', updated_at = now_ms where w.workflow_uuid = any (due);
         if cardinality(due) = p_limit then
             return now();
         end if;
     end if;
-    return (select to_timestamp(least(w.delay_until_epoch_ms, 1e14) / 1000.0) from dbos.workflow_status w -- an SDK client can write any number
+    -- An SDK client can write any number.
+    return (select to_timestamp(least(w.delay_until_epoch_ms, 1e14) / 1000.0) from dbos.workflow_status w
              where w.status = 'DELAYED' and w.delay_until_epoch_ms > now_ms order by w.delay_until_epoch_ms limit 1);
 end
 $$;
@@ -277,11 +301,14 @@ $$;
 -- the peers, which must not fail because a table is locked, so in that case it returns the current
 -- time.
 create or replace function workflow_coordination.next_due() returns timestamptz
-language plpgsql stable set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_sort = off set jit = off set lock_timeout = '10ms' as $$
+language plpgsql stable set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_sort = off
+set jit = off set lock_timeout = '10ms' as $$
 begin
     return least((select greatest(n.due, now()) from workflow_coordination.notice n order by n.due limit 1),
-                 (select to_timestamp(least(greatest(w.delay_until_epoch_ms, 0), 1e14) / 1000.0) from dbos.workflow_status w
-                   where w.status = 'DELAYED' and w.delay_until_epoch_ms is not null order by w.delay_until_epoch_ms limit 1));
+                 (select to_timestamp(least(greatest(w.delay_until_epoch_ms, 0), 1e14) / 1000.0)
+                    from dbos.workflow_status w
+                   where w.status = 'DELAYED' and w.delay_until_epoch_ms is not null order by w.delay_until_epoch_ms
+                   limit 1));
 exception when lock_not_available then
     return now();
 end
@@ -295,9 +322,11 @@ language plpgsql security definer set search_path = pg_catalog, pg_temp set lock
 begin
     if new.cancel then
         -- If the workflow has already ended, no trigger fires to cancel its descendants.
-        if workflow_coordination.cancel_workflows(array[new.workflow_id], true) = '{}' then -- it has ended, so no trigger goes on from here
+        -- It has ended, so no trigger goes on from here.
+        if workflow_coordination.cancel_workflows(array[new.workflow_id], true) = '{}' then
             perform workflow_coordination.forbid_retry(array[new.workflow_id]);
-            perform workflow_coordination.cancel_descendants(new.workflow_id, true) where current_setting('transaction_isolation') = 'read committed';
+            perform workflow_coordination.cancel_descendants(new.workflow_id, true)
+              where current_setting('transaction_isolation') = 'read committed';
         end if;
     elsif current_setting('transaction_isolation') = 'read committed' then
         perform workflow_coordination.attend(new.workflow_id);

@@ -7,13 +7,15 @@
 create or replace function workflow_coordination.may_rejoin(p_executor workflow_coordination.executor) returns boolean
 language sql set search_path = pg_catalog, pg_temp as $$
     select p_executor.state = 'active' and p_executor.rejoins
-       and (p_executor.expires_at > clock_timestamp() or p_executor.patient and p_executor.vanished is null and p_executor.culprits is null)
+       and (p_executor.expires_at > clock_timestamp()
+            or p_executor.patient and p_executor.vanished is null and p_executor.culprits is null)
 $$;
 
 -- rejoin_executor is a renewal that also moves the lease to this server. It returns the expiry that it found and
 -- the new one, or no row if the lease is lost. p_away_ms is how long the executor has been unable to use the
 -- database, or null if only the executor itself was late.
--- Locks: the executor's row FOR NO KEY UPDATE. A takeover locks it too, so either the lease is revoked or it is renewed.
+-- Locks: the executor's row FOR NO KEY UPDATE. A takeover locks it too, so either the lease is revoked or it is
+-- renewed.
 create or replace function workflow_coordination.rejoin_executor(p_executor uuid, p_away_ms bigint)
 returns table (found_expiry timestamptz, new_expiry timestamptz)
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
@@ -26,7 +28,8 @@ begin
     at := clock_timestamp();
     return query
     update workflow_coordination.executor e
-       set heartbeat_at = at, expires_at = at + make_interval(secs => e.lease_ms / 1000.0), timeline = workflow_coordination.timeline(),
+       set heartbeat_at = at, expires_at = at + make_interval(secs => e.lease_ms / 1000.0),
+           timeline = workflow_coordination.timeline(),
            disconnected_at = null, returned_at = at, away_since = at - p_away_ms * interval '1 ms'
      where e.executor_id = own.executor_id and workflow_coordination.may_rejoin(own)
     returning own.expires_at, e.expires_at;
@@ -77,12 +80,15 @@ language sql set search_path = pg_catalog, pg_temp as $$
 $$;
 
 -- may_come_back returns whether p_own must give p_lost more time to rejoin. That is a fifth of a lease after p_own has
--- itself come back. A new executor has seen no outage, so it waits only if the server has changed or p_lost is connected.
-create or replace function workflow_coordination.may_come_back(p_own workflow_coordination.executor, p_lost workflow_coordination.executor) returns boolean
+-- itself come back. A new executor has seen no outage, so it waits only if the server has changed or p_lost is
+-- connected.
+create or replace function workflow_coordination.may_come_back(
+    p_own workflow_coordination.executor, p_lost workflow_coordination.executor) returns boolean
 language sql set search_path = pg_catalog, pg_temp as $$
     select workflow_coordination.may_rejoin(p_lost)
        and (p_own.heartbeat_at < lately or p_own.returned_at > lately
-            or p_own.registered_at > lately and (p_lost.timeline <> p_own.timeline or workflow_coordination.is_connected(p_lost.executor_id))) is true
+            or p_own.registered_at > lately and (p_lost.timeline <> p_own.timeline
+                                                 or workflow_coordination.is_connected(p_lost.executor_id))) is true
       from (select clock_timestamp() - p_own.lease_ms / 5 * interval '1 ms') t (lately)
 $$;
 
@@ -93,5 +99,6 @@ language sql set search_path = pg_catalog, pg_temp as $$
     select (p_lost.timeline <> workflow_coordination.timeline()) is true or exists (
         select from workflow_coordination.executor e
          where e.state = 'active' and e.application_name = p_lost.application_name
-           and e.returned_at > p_lost.heartbeat_at and e.away_since < p_lost.heartbeat_at + p_lost.lease_ms * interval '1 ms')
+           and e.returned_at > p_lost.heartbeat_at
+           and e.away_since < p_lost.heartbeat_at + p_lost.lease_ms * interval '1 ms')
 $$;
