@@ -73,6 +73,7 @@ func (c adoptDatabaseCommand) apply(ctx context.Context, s *Session, url string)
 	bar := s.progress("adopting")
 	defer bar.finish()
 	report, err := migrate.Adopt(ctx, url, adoption)
+	// guard.sql is the line that a migration needs for a new table while workers of earlier releases run. Scripts may read it.
 	return adopted{report, strings.TrimSpace(sqlText("guard.sql"))}, err
 }
 
