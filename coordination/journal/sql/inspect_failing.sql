@@ -147,14 +147,14 @@ begin
 end
 $$;
 
--- recent_ends returns the last 10,000 workflows that ended after p_after. failed is null for one that
+-- recent_ends returns the last 10,000 workflows that ended within p_window. failed is null for one that
 -- says nothing about the service's health, such as a cancelled workflow, or a failure that was forked.
-create or replace function workflow_coordination.recent_ends(p_after timestamptz)
+create or replace function workflow_coordination.recent_ends(p_window interval)
 returns table (name text, ended_at timestamptz, failed boolean)
 language plpgsql stable set search_path = pg_catalog, pg_temp
 set enable_seqscan = off set enable_sort = off set jit = off as $$
 declare
-    after_ms constant bigint := extract(epoch from p_after) * 1000;
+    after_ms constant bigint := extract(epoch from now() - p_window) * 1000;
     own constant text := (select a.application_name from workflow_coordination.application a);
 begin
     return query
@@ -185,7 +185,7 @@ declare
 begin
     return query
     with ended as materialized (
-        select * from workflow_coordination.recent_ends(now() - make_interval(mins => settings.minutes))
+        select * from workflow_coordination.recent_ends(make_interval(mins => settings.minutes))
     ), counted as (
         select x.name, count(*) filter (where x.failed) as failed, count(*) filter (where x.retrying) as retrying,
                count(*) as total, min(x.at) filter (where x.retrying) as first_retry,
@@ -201,7 +201,7 @@ begin
         select distinct on (x.name) x.name, x.ended_at
           from (select e.*, sum(100 * e.failed::integer - settings.percent)
                                 over (partition by e.name order by e.ended_at desc) as excess
-                  from workflow_coordination.recent_ends(now() - interval '1 day') e) x
+                  from workflow_coordination.recent_ends(interval '1 day') e) x
          where x.failed and x.excess >= 0 order by x.name, x.excess desc, x.ended_at
     )
     select c.name, c.failed, c.retrying, c.total,

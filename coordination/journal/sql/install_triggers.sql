@@ -5,10 +5,10 @@
 -- p_only, it considers only that one. To change a trigger, give it a new name and drop the old one.
 -- Locks: SHARE ROW EXCLUSIVE on each table that lacks a trigger, and no other.
 create or replace function workflow_coordination.install_triggers(p_only text default null) returns text[]
-language plpgsql set search_path = pg_catalog, pg_temp as $body$
+language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
     workflows constant text := 'dbos.workflow_status';
-    claim constant text := $$old.status = 'ENQUEUED' and new.status = 'PENDING'$$;
+    claim constant text := $c$old.status = 'ENQUEUED' and new.status = 'PENDING'$c$;
     one record;
     enabled "char";
     installed text[] := '{}';
@@ -18,37 +18,37 @@ begin
         ('workflow_claim', 'plain', 'before update of status', workflows, 'decide_claim', claim),
         ('workflow_claim_counter', 'always', 'after update', workflows, 'count_claim', claim),
         ('workflow_key', 'plain', 'before update of status', workflows, 'release_key',
-            $$old.deduplication_id like 'kesita-key/%'$$),
+            $c$old.deduplication_id like 'kesita-key/%'$c$),
         ('workflow_admitted', 'plain', 'before update of status', workflows, 'end_admission',
-            $$old.priority < 0$$),
+            $c$old.priority < 0$c$),
         ('workflow_returned', 'plain', 'after update of status', workflows, 'request_handover',
-            $$new.status = 'ENQUEUED' and old.status not in ('ENQUEUED', 'DELAYED', 'SUSPENDED')$$),
+            $c$new.status = 'ENQUEUED' and old.status not in ('ENQUEUED', 'DELAYED', 'SUSPENDED')$c$),
         ('workflow_cancelled', 'plain', 'after update of status', workflows, 'note_cancelled',
-            $$(old.status = 'CANCELLED') <> (new.status = 'CANCELLED')$$),
+            $c$(old.status = 'CANCELLED') <> (new.status = 'CANCELLED')$c$),
         ('workflow_end_notice', 'plain', 'after update of status', workflows, 'notice_end',
-            $$new.class_name = 'Definition' and (new.status = 'CANCELLED'
-              or new.parent_workflow_id is not null and new.status in ('SUCCESS', 'ERROR'))$$),
+            $c$new.class_name = 'Definition' and (new.status = 'CANCELLED'
+              or new.parent_workflow_id is not null and new.status in ('SUCCESS', 'ERROR'))$c$),
         ('workflow_sdk_child', 'plain', 'before insert', workflows, 'name_sdk_child',
-            $$new.parent_workflow_id is not null and coalesce(new.config_name, '') = ''
-              and new.status in ('ENQUEUED', 'DELAYED')$$),
+            $c$new.parent_workflow_id is not null and coalesce(new.config_name, '') = ''
+              and new.status in ('ENQUEUED', 'DELAYED')$c$),
         ('workflow_deleted', 'plain', 'after delete', workflows, 'note_deleted',
-            $$old.class_name = 'Definition'$$),
+            $c$old.class_name = 'Definition'$c$),
         ('announce_work', 'deferred', 'after insert or update of status', workflows, 'announce_work',
-            $$new.status = 'ENQUEUED' and new.queue_name not like 'kesita-probe-%'$$),
+            $c$new.status = 'ENQUEUED' and new.queue_name not like 'kesita-probe-%'$c$),
         ('announce_end', 'deferred', 'after update of status', workflows, 'announce_end',
-            $$new.status in ('SUCCESS', 'ERROR', 'CANCELLED')$$),
+            $c$new.status in ('SUCCESS', 'ERROR', 'CANCELLED')$c$),
         ('workflow_sdk_message', 'plain', 'before insert', 'dbos.notifications', 'notice_sdk_message',
-            $$new.message_uuid not like 'kesita-moved/%' and new.topic is not null$$),
+            $c$new.message_uuid not like 'kesita-moved/%' and new.topic is not null$c$),
         ('workflow_sdk_timer', 'plain', 'after insert', 'dbos.operation_outputs', 'notice_sdk_timer',
-            $$new.function_name = 'DBOS.sleep'$$),
+            $c$new.function_name = 'DBOS.sleep'$c$),
         ('workflow_shared_child', 'plain', 'after insert', 'dbos.operation_outputs', 'note_sdk_child',
-            $$new.child_workflow_id is not null$$),
+            $c$new.child_workflow_id is not null$c$),
         -- This notice wakes the workflows that wait for the event.
         ('workflow_event_notice', 'plain', 'after insert', 'dbos.workflow_events', 'notice_end', null),
         ('attend_at_commit', 'deferred', 'after insert', 'workflow_coordination.notice', 'attend_at_commit',
-            $$new.due = '-infinity'$$),
+            $c$new.due = '-infinity'$c$),
         ('check_receiver', 'deferred', 'after insert', 'workflow_coordination.message', 'check_receiver',
-            $$new.step is null$$),
+            $c$new.step is null$c$),
         ('replace_at_commit', 'deferred', 'after insert', 'workflow_coordination.replacement', 'replace_at_commit',
             null)
     ) list (name, kind, event, relation, function, condition) where list.name = coalesce(p_only, list.name)
@@ -70,7 +70,7 @@ begin
     end loop;
     return installed;
 end
-$body$;
+$$;
 
 -- Before schema version 11, each rule of decide_claim had its own trigger, which is dropped with its function.
 drop function if exists workflow_coordination.skip_paused(), workflow_coordination.yield_to_priority(),
