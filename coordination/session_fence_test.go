@@ -356,7 +356,7 @@ func TestSessionFence_ASessionOnAStandbyReadsAndNeverWritesWithoutAnAdmission(t 
 	d.Exec(t, d.OwnerURL, `update workflow_coordination.executor set timeline = workflow_coordination.timeline()`)
 	server, err := admission.Identify(t.Context(), d.Connect(t, d.OwnerURL).PgConn())
 	require.NoError(t, err)
-	admission.Of(h.ExecutorID).Arrive(server)
+	admission.Of(h.ExecutorID).AllowWritesTo(server)
 	require.NoError(t, writeNote(t.Context(), idle))
 	takeOverLost(t, d, hold(t, d.OwnerURL), h.ExecutorID)
 	require.Error(t, writeNote(t.Context(), idle))
