@@ -1,6 +1,33 @@
 -- Workflows that are retrying or keep failing. The workers' log, the console, its metrics and kesita
 -- doctor all ask failing_workflows, so they agree with each other and follow the same settings.
 
+-- An upgrade to schema version 11 needs these four tables alone; see also run_admission.sql. Workers and
+-- clients lock them in both orders, so waiting for one while holding another would deadlock, and could
+-- abort an application's transaction. It therefore takes all or none. If that keeps failing, as during an
+-- autovacuum, which yields only to a waiter, the later statements wait for their locks one by one.
+do $$
+declare
+    deadline constant timestamptz := clock_timestamp() + interval '10 s';
+    has_journal boolean;
+begin
+    while to_regprocedure('workflow_coordination.admit_start()') is not null and clock_timestamp() < deadline loop
+        begin
+            has_journal := false;
+            lock table dbos.workflow_status;
+            has_journal := true;
+            lock table workflow_coordination.wait, workflow_coordination.slow_step, workflow_coordination.declaration
+                nowait;
+            return;
+        exception when lock_not_available then
+            if not has_journal then
+                raise; -- the migration pauses, and tries again
+            end if;
+        end;
+        perform pg_sleep(0.05);
+    end loop;
+end
+$$;
+
 -- Check for the columns first, because adding one locks the table. The reader's login cannot read the
 -- columns named error; see grant_rights.
 do $$
