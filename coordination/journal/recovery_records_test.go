@@ -131,6 +131,30 @@ func TestRecords_AreAllDeletedWithTheirWorkflow(t *testing.T) {
 	}
 }
 
+func TestRecords_KeepNoErrorOfARetryingStepOnceItsWorkflowIsDeleted(t *testing.T) {
+	t.Parallel()
+	for name, deletion := range map[string]string{
+		"Erase": `select workflow_coordination.operator_erase('{subject}')`,
+		"SDK":   `delete from dbos.workflow_status where workflow_uuid = 'subject'`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newRecorded(t)
+			r.Exec(t, r.OwnerURL, `update workflow_coordination.wait set kind = 'time', error = 'paused'`)
+			afterReport := func() string {
+				_, err := r.worker.Exec(t.Context(), `select workflow_coordination.note_slow_steps($1, $2)`,
+					r.executor, []journal.StepReport{{WorkflowID: "subject", Error: "reported"}})
+				require.NoError(t, err)
+				return one[string](t, r.owner, `select concat_ws(' ',
+					(select max(error) from workflow_coordination.wait), (select max(error) from workflow_coordination.slow_step))`)
+			}
+			require.Equal(t, "paused reported", afterReport())
+			r.Exec(t, r.OwnerURL, deletion)
+			require.Empty(t, afterReport(), "the worker learns of the deletion only at its next checkpoint")
+		})
+	}
+}
+
 func TestRecords_OfTheRepeatedStepsAreDeletedByARetry(t *testing.T) {
 	t.Parallel()
 	r := newRecorded(t)

@@ -31,7 +31,8 @@ $$;
 
 -- note_slow_steps replaces an executor's slow steps, and deletes those of executors that have
 -- ended. Times are passed as ages, so the worker's clock does not matter. A step that is pausing
--- between two tries keeps its previous blocker.
+-- between two tries keeps its previous blocker. A step may outlive its erased workflow, and its error
+-- is then not stored again.
 create or replace function workflow_coordination.note_slow_steps(p_executor uuid, p_steps jsonb) returns void
 language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
 begin
@@ -47,7 +48,9 @@ begin
            case when n.pausing then (
                select min(b.blocker) from before b where (b.workflow_id, b.step) = (n.workflow_id, n.step))
                 else workflow_coordination.blocker_of(n.sessions) end,
-           n.error, case when n.pausing then now() + n.next_ms * interval '1 ms' end
+           case when n.error is not null and workflow_coordination.status_of(n.workflow_id) is not null
+                then n.error end,
+           case when n.pausing then now() + n.next_ms * interval '1 ms' end
       from jsonb_to_recordset(p_steps) n (workflow_id text, step text, age_ms bigint, try integer, pausing boolean,
                                           fault text, host text,
                                           call_ms bigint, sessions integer[], error text, next_ms bigint);

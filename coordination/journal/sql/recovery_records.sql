@@ -100,13 +100,14 @@ begin
 end
 $$;
 
--- note_deleted deletes the records of a workflow that would hold up others. It is a trigger because
--- the SDK deletes workflows too, and knows none of our tables.
+-- note_deleted deletes the records of a workflow that would hold up others, and its wait, which may hold
+-- an error's text. It is a trigger because the SDK deletes workflows too, and knows none of our tables.
 create or replace function workflow_coordination.note_deleted() returns trigger
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
 begin
     perform workflow_coordination.free_place(old.workflow_uuid, old.queue_partition_key);
     delete from workflow_coordination.closed_topic c where c.workflow_id = old.workflow_uuid;
+    delete from workflow_coordination.wait a where a.workflow_id = old.workflow_uuid;
     return null;
 end
 $$;
