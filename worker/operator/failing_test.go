@@ -182,7 +182,9 @@ func TestRetry_TakesTheWorkflowsOfAReleaseThatPanickedButNoneThatCrashedAWorker(
 	require.Contains(t, s.do(t, "doctor").stdout, "error workflows_failing: receipt")
 	require.Contains(t, s.do(t, "explain r-0").ok(t), "kesita workflows retry --yes --like r-0")
 	require.Len(t, strings.Fields(s.do(t, "workflows --like r-0 --ids").ok(t)), 5)
-	s.own(t, "workflows", "retry", "--name", "receipt").refused(t, coordination.ExitUsage, "would be retried: 5")
+	for _, filter := range []string{"--name=receipt", "--state=quarantined", "--state=failed"} {
+		s.own(t, "workflows", "retry", filter).refused(t, coordination.ExitUsage, "would be retried: 5")
+	}
 	s.own(t, "workflows", "retry", "--yes", "r-5").refused(t, coordination.ExitUsage, "may crash their workers: 1")
 	retried, err := journal.NewOperator(s.Connect(t, s.OwnerURL)).RetryFailed(t.Context(), []string{"r-5", "r-6"})
 	require.NoError(t, err)

@@ -204,7 +204,7 @@ func (c selection) choose(ctx context.Context, pool *pgxpool.Pool, ids []string,
 		return chosen, err
 	}
 	f := c.filter()
-	if f.State != "" {
+	if f.State != "" && f.State != journal.Failed { // a retry counts a quarantine for a caught panic as a failure
 		states = []journal.State{f.State}
 	}
 	seen := map[string]bool{} // one that is claimed meanwhile is in two lists
