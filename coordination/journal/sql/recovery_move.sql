@@ -66,7 +66,7 @@ $$;
 -- must_await_move keeps a serial queue or partition in order across a move. It returns whether an earlier workflow
 -- waits that the claiming worker may yet move. That ends when a worker of its own version has claimed it, when it has
 -- moved, or when it was found not to fit. It reads only the rows that the SDK's poll has passed over.
-create or replace function workflow_coordination.must_await_move(p_claim dbos.workflow_status, p_queue dbos.queues)
+create or replace function workflow_coordination.must_await_move(p_claim record, p_queue record)
 returns boolean language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
     claimer constant uuid := workflow_coordination.executor_of(p_claim.executor_id);

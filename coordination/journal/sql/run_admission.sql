@@ -112,7 +112,7 @@ $$;
 --
 -- The SDK's statement visits its rows in no particular order, so a claim also waits if the room is needed by
 -- workflows that are ahead of it. count_claim keeps two transactions from using the same room.
-create or replace function workflow_coordination.must_await_room(p_claim dbos.workflow_status, p_queue dbos.queues)
+create or replace function workflow_coordination.must_await_room(p_claim record, p_queue record)
 returns boolean language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
     most_ahead constant integer := 1000;
@@ -158,7 +158,7 @@ end
 $$;
 
 -- admit counts a claimed workflow of package workflow towards its queue's limits, and returns its new priority.
-create or replace function workflow_coordination.admit(p_claim dbos.workflow_status, p_queue dbos.queues)
+create or replace function workflow_coordination.admit(p_claim record, p_queue record)
 returns integer language plpgsql set search_path = pg_catalog, pg_temp as $$
 declare
     hash constant bigint := hashtextextended(coalesce(p_claim.queue_partition_key, ''), 0);

@@ -1,5 +1,8 @@
 -- The decision on a claim. The SDK runs only the workflows that its claim statement has returned, so a trigger can
 -- hold one back by skipping its row. That applies to workers of every release.
+--
+-- In the functions that it calls, p_claim is a row of dbos.workflow_status and p_queue one of dbos.queues. They are
+-- declared as records, because a dump without the schema dbos could not be restored if a signature named its types.
 
 -- decide_claim is that trigger. Nothing is written until no rule can skip the claim any more.
 -- Locks: the row of the workflow's handover, if it has one.
@@ -56,7 +59,7 @@ $$;
 -- all of them if p_limit is null. It reads an index backwards from the claim. A forward scan would not stop there,
 -- but only at the end of the claim's priority, and so would read the whole backlog.
 create or replace function workflow_coordination.waiting_ahead(
-    p_claim dbos.workflow_status, p_partitioned boolean, p_limit integer)
+    p_claim record, p_partitioned boolean, p_limit integer)
 returns table (id text, application text, version text, priority integer)
 language plpgsql stable set search_path = pg_catalog, pg_temp
 set enable_sort = off set enable_incremental_sort = off set plan_cache_mode = force_generic_plan as $$

@@ -38,7 +38,7 @@ $$;
 -- more, as when one tenant floods the queue, it also examines the first 1000 partitions. Work
 -- beyond these may run out of order.
 create or replace function workflow_coordination.must_yield_to_priority(
-    p_claim dbos.workflow_status, p_queue dbos.queues) returns boolean
+    p_claim record, p_queue record) returns boolean
 language plpgsql set search_path = pg_catalog, pg_temp set enable_sort = off as $$
 declare
     head_size constant integer := 200;
