@@ -71,3 +71,27 @@ func TestRate_CountsExactly(t *testing.T) {
 		})
 	}
 }
+
+func TestStartablePartitions_ListsWokenWorkBehindThatOfAnotherVersionAfterALaunch(t *testing.T) {
+	t.Parallel()
+	c, worker := withQueue(t, configure(oneOpen, onePlace))
+	c.exec(t, openJobs, 0, 1)
+	c.exec(t, jobs("ENQUEUED", "(n = 150)::integer"), 1, 300)
+	c.exec(t, `update dbos.workflow_status set priority = 1 << 31 where created_at <= 150;
+		update dbos.workflow_status set application_version = 'stranded' where created_at < 150;
+		delete from workflow_coordination.queue_limit`)
+	_, err := worker.Exec(t.Context(), configure(oneOpen, onePlace)+";"+configure(oneOpen, onePlace))
+	require.NoError(t, err)
+	require.Contains(t, one[[]string](t, worker, listStartable), "1")
+}
+
+func TestStartablePartitions_LeavesThoseOfAnotherVersionToItsWorkers(t *testing.T) {
+	t.Parallel()
+	c, worker := withQueue(t, configure(oneOpen, onePlace))
+	c.exec(t, jobs("ENQUEUED", "n"), 1, 300)
+	c.exec(t, `update dbos.workflow_status set application_version = case when created_at > 2 then 'other' end where created_at > 1`)
+	require.Equal(t, []string{"1", "2"}, one[[]string](t, worker, listStartable))
+
+	c.version = "other"
+	require.Len(t, one[[]string](t, c.db.As(t, c.executor(t, "live")), listStartable), 100)
+}

@@ -51,8 +51,22 @@ begin
 end
 $$;
 
--- startable_partitions returns up to 100 marked partitions that can start work, from a random place on, so that all
--- get their turn. It adds those of the first 100 workflows that have woken, because they go before new work.
+-- has_work_for returns whether a partition has waiting work that is not bound to a version other than p_version.
+create or replace function workflow_coordination.has_work_for(p_queue text, p_partition text, p_version text)
+returns boolean language plpgsql set search_path = pg_catalog, pg_temp
+set enable_sort = off set enable_incremental_sort = off as $$
+begin
+    perform from dbos.workflow_status w
+      where w.queue_name = p_queue and w.status = 'ENQUEUED' and w.queue_partition_key = p_partition
+        and (w.application_version <> p_version) is not true
+      order by w.priority, w.created_at, w.workflow_uuid limit 1; -- the order selects the index of the partitions
+    return found;
+end
+$$;
+
+-- startable_partitions returns up to 100 marked partitions that can start work of the caller's version, from a random
+-- place on, so that all get their turn. It adds those of the first 100 workflows that have woken, because they go
+-- before new work.
 -- Locks: the marks that it deletes, SKIP LOCKED.
 create or replace function workflow_coordination.startable_partitions(p_queue text) returns setof text
 language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off
@@ -60,6 +74,9 @@ set enable_bitmapscan = off set enable_sort = off set jit = off set plan_cache_m
 declare
     wanted constant integer := 100;
     places constant integer := (select q.partition_rate_limit_max from dbos.queues q where q.name = p_queue);
+    caller constant uuid := workflow_coordination.executor_of(current_setting('kesita.executor_id', true));
+    version constant text := (select e.application_version from workflow_coordination.executor e
+                               where e.executor_id = caller);
     lowest constant bigint := 1::bigint << 63;
     first_hash constant bigint := hashtextextended(random()::text, 0);
     next_hash bigint := first_hash;
@@ -85,7 +102,9 @@ begin
                         order by m.mark_id desc limit 500);
         budget := budget - cardinality(marks);
         if workflow_coordination.can_start(p_queue, mark.partition_key, places) then
-            startable := startable || mark.partition_key;
+            if workflow_coordination.has_work_for(p_queue, mark.partition_key, version) then
+                startable := startable || mark.partition_key;
+            end if;
             continue when cardinality(marks) = 1;
             -- A new mark replaces the others, any of which a slower poll may be about to delete.
             perform workflow_coordination.mark_partition(p_queue, mark.partition_key);
@@ -135,12 +154,12 @@ begin
         insert into workflow_coordination.partition_mark (queue_name, partition_hash, partition_key)
         select p_queue, p.hash, p.key
           from (select w.queue_partition_key as key, hashtextextended(w.queue_partition_key, 0) as hash,
-                       bool_or(w.class_name is distinct from 'Definition') as has_plain
+                       bool_or(w.priority < 0 or w.class_name is distinct from 'Definition') as has_exempt
                   from dbos.workflow_status w
                  where w.queue_name = p_queue and w.status = 'ENQUEUED' and w.queue_partition_key is not null
                    and places is not null group by 1) p
-         where p.has_plain or places > (select count(*) from workflow_coordination.open_workflow o
-                                         where o.queue_name = p_queue and o.partition_hash = p.hash)
+         where p.has_exempt or places > (select count(*) from workflow_coordination.open_workflow o
+                                          where o.queue_name = p_queue and o.partition_hash = p.hash)
          limit most;
         return;
     end if;
