@@ -301,23 +301,45 @@ select case when b.alive = 0 then 'error' else 'warning' end as severity,
 
 -- name: long_wait
 -- A queue with workflows that entered it long ago. Only workers run this query, for their log; the
--- console has the same age as a metric.
-select 'warning' as severity, w.queue_name as object, count(*) as count,
+-- console has the same age as a metric. It examines the first thousand workflows of each queue, and the
+-- first thousand of its least urgent priority, which newer work may keep from ever reaching the front.
+with recursive queue (name) as (
+    (select w.queue_name from dbos.workflow_status w where w.status in ('ENQUEUED', 'PENDING') order by w.queue_name
+      limit 1)
+    union all
+    select (select w.queue_name from dbos.workflow_status w
+             where w.status in ('ENQUEUED', 'PENDING') and w.queue_name > q.name
+             order by w.queue_name limit 1) from queue q where q.name is not null
+)
+select 'warning' as severity, q.name as object, count(*) as count,
        floor(extract(epoch from now()) * 1000)::bigint - min(w.updated_at) as age_ms, '' as detail,
        count(*) over () as total
-  from dbos.workflow_status w
- where w.status = 'ENQUEUED' and w.queue_name not like 'kesita-probe-%'
+  from queue q cross join lateral (
+       (select e.workflow_uuid, e.updated_at from dbos.workflow_status e
+         where e.status = 'ENQUEUED' and e.queue_name = q.name order by e.priority, e.created_at limit 1000)
+       union
+       (select e.workflow_uuid, e.updated_at from dbos.workflow_status e
+         where e.status = 'ENQUEUED' and e.queue_name = q.name
+           and e.priority >= (select l.priority from dbos.workflow_status l -- "=" would allow the index on created_at
+                               where l.status = 'ENQUEUED' and l.queue_name = q.name order by l.priority desc limit 1)
+         order by e.priority, e.created_at limit 1000)) w
+ where q.name not like 'kesita-probe-%'
    and w.updated_at < floor(extract(epoch from now()) * 1000)::bigint - @long_wait_ms::bigint
- group by w.queue_name order by min(w.updated_at) limit @limit
+ group by q.name order by min(w.updated_at) limit @limit
 
 -- name: unserved_queue
 -- A queue with waiting work that nobody polls. Either it is not registered, or it has a free slot
 -- and a live executor but has had no claim for @stall_ms.
-with waiting as (
-    select coalesce(w.queue_name, '') as queue_name, count(*) as n, min(w.updated_at) as since
+with kind as materialized (
+    select coalesce(w.queue_name, '') as queue_name, w.application_name, w.application_version, count(*) as n,
+           min(w.updated_at) as since
       from dbos.workflow_status w
      where w.status = 'ENQUEUED' and coalesce(w.queue_name, '') not like 'kesita-probe-%'
-       and exists (select from workflow_coordination.executor e
+     group by 1, 2, 3
+), waiting as (
+    select w.queue_name, sum(w.n)::bigint as n, min(w.since) as since
+      from kind w
+     where exists (select from workflow_coordination.executor e
                     where e.state = 'active' and e.expires_at > clock_timestamp()
                       and (e.application_name = w.application_name or w.application_name is null)
                       and (e.application_version = w.application_version or w.application_version is null))
@@ -404,7 +426,22 @@ select 'warning' as severity, concat_ws(' ', w.application_name, w.application_v
 
 -- name: last_attempt
 -- A workflow that will be quarantined if it loses one more worker, because it is on its last
--- attempt or its last allowed claim.
+-- attempt or its last allowed claim. One that has had all its attempts refunded is examined only among
+-- the first thousand of its queue. It is usually there, because a returned workflow keeps its place.
+with recursive queue (name) as (
+    (select w.queue_name from dbos.workflow_status w where w.status in ('ENQUEUED', 'PENDING') order by w.queue_name
+      limit 1)
+    union all
+    select (select w.queue_name from dbos.workflow_status w
+             where w.status in ('ENQUEUED', 'PENDING') and w.queue_name > q.name
+             order by w.queue_name limit 1) from queue q where q.name is not null
+), head as (
+    select e.workflow_uuid from queue q cross join lateral (
+           select w.workflow_uuid from dbos.workflow_status w
+            where w.status = 'ENQUEUED' and w.queue_name = q.name order by w.priority, w.created_at limit 1000) e
+     where exists (select from workflow_coordination.takeover t
+                    where t.workflow_id = e.workflow_uuid and t.refund > 0 offset 0)
+)
 select 'warning' as severity, w.workflow_uuid as object, w.recovery_attempts as count,
        floor(extract(epoch from clock_timestamp()) * 1000)::bigint - w.created_at as age_ms,
        coalesce(w.name, '') || ': ' || case when n.attempts >= l.attempts - n.more
@@ -427,6 +464,7 @@ select 'warning' as severity, w.workflow_uuid as object, w.recovery_attempts as 
                                                                            nullif(w.config_name, '')))::bigint as n) own
         where n.claims > 0 and d.executor_id = workflow_coordination.executor_of(w.executor_id)) l
  where w.status in ('ENQUEUED', 'PENDING') and w.workflow_uuid <> ''
+   and (w.status = 'PENDING' or w.recovery_attempts > 0 or w.workflow_uuid in (select unnest(array(table head))))
    and (w.status = 'ENQUEUED' or w.started_at_epoch_ms is not null or not exists (
            select from workflow_coordination.set_aside k where k.workflow_id = w.workflow_uuid offset 0))
    and (n.attempts >= l.attempts - n.more or n.claims >= l.claims - n.more)
