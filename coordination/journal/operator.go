@@ -10,8 +10,6 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgconn"
-
-	"github.com/kesita/platform/coordination/internal/bulk"
 )
 
 // ErrNotOwner means that the login may not act as the owner of the database. Match it with
@@ -117,13 +115,7 @@ func (o Operator) EndSession(ctx context.Context, pid int32) error {
 // Recover takes over an executor whose lease has ended, as a scan would, with one transaction for each
 // 1000 workflows. If a worker goes on with the takeover in between, the rest is left to it.
 func (o Operator) Recover(ctx context.Context, executor uuid.UUID) (Recovery, error) {
-	all, err := recoverExecutor(ctx, o.db, nil, executor)
-	for last := all; err == nil && last.Reenqueued+last.Held+len(last.Quarantined) == bulk.BatchSize; {
-		last, err = recoverExecutor(ctx, o.db, nil, executor)
-		all.Reenqueued, all.Held = all.Reenqueued+last.Reenqueued, all.Held+last.Held
-		all.Quarantined, all.LastChance = append(all.Quarantined, last.Quarantined...), append(all.LastChance, last.LastChance...)
-	}
-	return all, err
+	return recoverExecutor(ctx, o.db, nil, executor)
 }
 
 // Retry puts a workflow that is set aside back into its queue, and resets its attempts, so it may

@@ -34,10 +34,17 @@ func (c *crowd) batches(t *testing.T) []int {
 	return one[[]int](t, c.owner, `select array(select count(*) from workflow_coordination.takeover group by xmin::text order by 1 desc)`)
 }
 
+func recoverOneBatch(t *testing.T, j *journal.Journal, lost uuid.UUID) journal.Recovery {
+	t.Helper()
+	r, err := j.Recover(bulk.OneBatch(t.Context()), lost)
+	require.NoError(t, err)
+	return r
+}
+
 func TestTakeover_IsFinishedByAnotherPeerWithoutWaitingForFurtherScans(t *testing.T) {
 	t.Parallel()
 	c, lost := withClaims(t, "expired", 2*bulk.BatchSize+1)
-	require.Equal(t, bulk.BatchSize, c.recover(t, c.scanner(t), lost).Reenqueued)
+	require.Equal(t, bulk.BatchSize, recoverOneBatch(t, c.scanner(t), lost).Reenqueued)
 	require.Equal(t, "revoked", c.state(t, lost))
 
 	limits := timing.Production()
@@ -74,7 +81,7 @@ func TestTakeover_JudgesALaterBatchLikeTheFirst(t *testing.T) {
 			scanner := c.scanner(t)
 			c.exec(t, `update workflow_coordination.executor set any_login = true`)
 			c.exec(t, k.before)
-			c.recover(t, scanner, lost)
+			recoverOneBatch(t, scanner, lost)
 			c.exec(t, k.between)
 			require.Equal(t, 1, c.recover(t, scanner, lost).Reenqueued)
 			require.Zero(t, one[int](t, c.owner, `select max(recovery_attempts) from dbos.workflow_status`))
@@ -110,4 +117,14 @@ func TestWaitsAndTheirHandBack_GoInBatches(t *testing.T) {
 	require.Equal(t, len(ids), returned)
 	require.Equal(t, []int{bulk.BatchSize, 1}, c.batches(t))
 	require.Equal(t, ids[:1], one[[]string](t, c.owner, `select array_agg(workflow_id) from workflow_coordination.handover`))
+}
+
+func TestRecover_MovesAllBatches(t *testing.T) {
+	t.Parallel()
+	c, lost := withClaims(t, "expired", bulk.BatchSize+1)
+	done, err := c.scanner(t).Recover(t.Context(), lost)
+	require.NoError(t, err)
+	require.Equal(t, bulk.BatchSize+1, done.Reenqueued)
+	require.Equal(t, "expired", done.Cause)
+	require.Equal(t, []int{bulk.BatchSize, 1}, c.batches(t))
 }

@@ -146,17 +146,6 @@ func (c *crowd) recover(t require.TestingT, j *journal.Journal, lost uuid.UUID) 
 	return r
 }
 
-// recoverAll repeats recover until it moves nothing, and returns how many workflows were enqueued or held.
-func (c *crowd) recoverAll(t require.TestingT, j *journal.Journal, lost uuid.UUID) (moved int) {
-	for {
-		r := c.recover(t, j, lost)
-		if r.Reenqueued+r.Held == 0 {
-			return moved
-		}
-		moved += r.Reenqueued + r.Held
-	}
-}
-
 // refunded notes that so many claims of a workflow were taken back.
 func (c *crowd) refunded(t require.TestingT, workflowID string, claims int) {
 	c.exec(t, `insert into workflow_coordination.takeover (workflow_id, lost_executor, cause, action, attempts, checkpoints, refund)

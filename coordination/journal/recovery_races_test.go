@@ -234,7 +234,7 @@ func tenThousandMoveWhole(t *testing.T, c *crowd) {
 		slowest <- longest
 	}()
 	began := time.Now()
-	moved := c.recoverAll(t, scanner, lost)
+	moved := c.recover(t, scanner, lost).Reenqueued
 	took := time.Since(began)
 	cancel()
 	longest := <-slowest

@@ -92,7 +92,7 @@ func TestTheInnocentReturnAndOnlyThePoisonIsQuarantined(t *testing.T) {
 				c.insert(t, c.pending("poison", lost).With("created_at", time.Now().Add(time.Hour).UnixMilli()))
 			}
 			c.exec(t, `update dbos.workflow_status set recovery_attempts = 2`)
-			c.recoverAll(t, scanner, lost)
+			c.recover(t, scanner, lost)
 			scans, deaths := 0, 2
 			for ; len(c.nextGroup(t, scanner)) > 0; scans++ {
 				worker := c.executor(t, "expired")

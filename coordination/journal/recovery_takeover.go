@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/kesita/platform/coordination/internal/bulk"
 	"github.com/kesita/platform/coordination/timing"
 )
 
@@ -43,8 +44,9 @@ type Recovery struct {
 func (r Recovery) Recovered() bool { return r.Outcome == "recovered" }
 
 // Recover takes over one lost executor. In a single transaction it revokes the lease and moves up to
-// 1000 pending workflows. If it has more, it remains a candidate, and the next call moves the next 1000.
-// judge_claims() in sql/recovery_verdict.sql decides where each one goes.
+// 1000 pending workflows. Any others follow in further transactions, so some may have moved before an error.
+// If a peer goes on with the takeover in between, the rest is left to it.
+// judge_claims() in sql/recovery_verdict.sql decides where each workflow goes.
 func (j *Journal) Recover(ctx context.Context, lost uuid.UUID) (Recovery, error) {
 	return recoverExecutor(ctx, j.control, &j.executor, lost)
 }
@@ -57,7 +59,10 @@ func (j *Journal) RecoverVanished(ctx context.Context, lost uuid.UUID) (Recovery
 	if errors.Is(err, pgx.ErrNoRows) {
 		return Recovery{Outcome: "alive"}, nil
 	}
-	return r, err
+	if err != nil {
+		return r, err
+	}
+	return recoverRest(ctx, j.control, &j.executor, lost, r)
 }
 
 // ExpireSilent ends the lease of an executor that has begun no statement for as long as it allows, and
@@ -73,6 +78,27 @@ func (j *Journal) ExpireSilent(ctx context.Context, lost uuid.UUID) (expired boo
 // recoverExecutor takes over lost on behalf of scanner or, if scanner is nil, on behalf of the
 // database's owner.
 func recoverExecutor(ctx context.Context, db Connection, scanner *uuid.UUID, lost uuid.UUID) (Recovery, error) {
+	first, err := recoverBatch(ctx, db, scanner, lost)
+	if err != nil {
+		return first, err
+	}
+	return recoverRest(ctx, db, scanner, lost, first)
+}
+
+// recoverRest moves further batches for as long as they are full, and adds them to the result of the first.
+func recoverRest(ctx context.Context, db Connection, scanner *uuid.UUID, lost uuid.UUID, all Recovery) (Recovery, error) {
+	for last := all; !bulk.IsOneBatch(ctx) && last.Reenqueued+last.Held+len(last.Quarantined) == bulk.BatchSize; {
+		var err error
+		if last, err = recoverBatch(ctx, db, scanner, lost); err != nil {
+			return all, err
+		}
+		all.Reenqueued, all.Held = all.Reenqueued+last.Reenqueued, all.Held+last.Held
+		all.Quarantined, all.LastChance = append(all.Quarantined, last.Quarantined...), append(all.LastChance, last.LastChance...)
+	}
+	return all, nil
+}
+
+func recoverBatch(ctx context.Context, db Connection, scanner *uuid.UUID, lost uuid.UUID) (Recovery, error) {
 	return readRecovery(db.QueryRow(ctx, recoveryQueries.Get("recover"), scanner, lost, MaxAttempts, ClaimCeiling), lost)
 }
 

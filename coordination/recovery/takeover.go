@@ -160,7 +160,7 @@ type revokeFunc func(context.Context, uuid.UUID) (journal.Recovery, error)
 // the lease had run out.
 func (l *LostWorkers) takeOver(ctx context.Context, executor uuid.UUID, revoke revokeFunc, causeIfExpired string) (journal.Recovery, error) {
 	const maxTracedIDs = 100 // trace collectors reject spans that are too large
-	ctx, end := l.config.Log.Begin(ctx, event.Takeover, lostID(executor))
+	ctx, end := l.config.Log.Begin(bulk.OneBatch(ctx), event.Takeover, lostID(executor))
 	r, err := revoke(ctx, executor)
 	if r.Outcome == connected {
 		r, err = l.disconnect(ctx, executor, r)
