@@ -47,7 +47,7 @@ func TestHeldSessions_DoNotStayInAPool(t *testing.T) { //nolint:paralleltest // 
 		const query = `select pg_is_in_recovery()`
 		for i, row := range []pgx.Row{a.pool.QueryRow(t.Context(), query), early.QueryRow(t.Context(), query), db.QueryRowContext(t.Context(), query)} {
 			var isStandby bool
-			assert.NoError(t, row.Scan(&isStandby))
+			assert.NoError(t, row.Scan(&isStandby)) //nolint:testifylint // each row must be scanned, to release its connection
 			assert.Equal(t, want, isStandby, "pool %d", i)
 		}
 	}

@@ -306,7 +306,7 @@ func TestRestart_AStepInDoubtIsRepeatedEvenIfNobodyAwaitsIt(t *testing.T) {
 			defer a.count("returned")
 			return "", inTurn(b.await("begin"), execute(addOrder, "debit"), b.await("end"))(ctx, a, id)
 		})
-		if err = errors.Join(err, b.await("checked")(ctx, a, id)); err != nil {
+		if err := errors.Join(err, b.await("checked")(ctx, a, id)); err != nil {
 			return "", err
 		}
 		return "done", a.scripted(ctx, id, "credit", b.await("credit"))

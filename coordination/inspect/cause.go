@@ -122,7 +122,7 @@ func diagnose(s *journal.Situation) diagnosis {
 		return withNewDeadline(s, quarantined(s))
 	case journal.Claimed:
 		return claimed(s)
-	case journal.Waiting:
+	case journal.Waiting, journal.Retrying:
 	}
 	return waiting(s)
 }

@@ -121,6 +121,7 @@ func (s State) statuses() []string {
 		return []string{"CANCELLED"}
 	case Quarantined:
 		return []string{"MAX_RECOVERY_ATTEMPTS_EXCEEDED"}
+	case Retrying: // no status shows it
 	}
 	return []string{}
 }

@@ -243,8 +243,7 @@ func execute[R any](ctx context.Context, s *step, fn func(context.Context) (R, e
 		case pgerr.Of(err) == pgerr.Fenced:
 			return none, s.host.endProcess(ctx, event.FenceRefused, err, s.attrs(err)...)
 		case s.host.isTemporary(ctx, err):
-			s.refused = signin.Refused(err)
-			s.away = s.away || s.refused || pgerr.Of(err) == pgerr.Outage
+			s.noteTemporary(err)
 		case !s.calls.retryable(err):
 			return out, err
 		case !s.ownTries && s.calls.throttled():
@@ -264,6 +263,12 @@ func execute[R any](ctx context.Context, s *step, fn func(context.Context) (R, e
 			return none, err
 		}
 	}
+}
+
+// noteTemporary remembers whether a try has met an outage or a refused login.
+func (s *step) noteTemporary(err error) {
+	s.refused = signin.Refused(err)
+	s.away = s.away || s.refused || pgerr.Of(err) == pgerr.Outage
 }
 
 // awaitLease returns nil once the database has confirmed the lease. While the database is

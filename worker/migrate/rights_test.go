@@ -226,7 +226,7 @@ func TestTheOwnersFunctionsAreClosedAndPinned(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	owner := d.Connect(t, d.OwnerURL)
-	const functions = `select coalesce(string_agg(p.oid::regprocedure::text, '; '), '') from pg_proc p
+	const functions = `select coalesce(string_agg(p.oid::regprocedure::text, '; ' order by p.proname), '') from pg_proc p
 		where p.pronamespace = 'workflow_coordination'::regnamespace and `
 	require.Empty(t, scan[string](t, owner, functions+`has_function_privilege('public', p.oid, 'EXECUTE')`))
 	const unpinned = `not coalesce(p.proconfig @> array['search_path=pg_catalog, pg_temp'], false)`

@@ -51,7 +51,7 @@ create table if not exists workflow_coordination.open_workflow (
 -- counts those of one partition, of which there are no more than the partition's rate allows.
 create or replace function workflow_coordination.starts_since(
     p_queue text, p_hash bigint, p_after_ms bigint, out starts bigint, out oldest_ms bigint)
-language plpgsql stable set search_path = pg_catalog, pg_temp set enable_sort = off as $$
+language plpgsql stable set search_path = pg_catalog, pg_temp set enable_sort = off set jit = off as $$
 declare
     first_number bigint;
 begin
@@ -137,7 +137,7 @@ $$;
 
 -- record_start records a start that counts for p_period_ms, and deletes some that no longer count.
 create or replace function workflow_coordination.record_start(p_queue text, p_hash bigint, p_period_ms bigint)
-returns void language plpgsql set search_path = pg_catalog, pg_temp set enable_sort = off as $$
+returns void language plpgsql set search_path = pg_catalog, pg_temp set enable_sort = off set jit = off as $$
 declare
     now_ms constant bigint := floor(extract(epoch from clock_timestamp()) * 1000);
     latest workflow_coordination.recent_start;

@@ -62,7 +62,7 @@ create or replace function workflow_coordination.waiting_ahead(
     p_claim record, p_partitioned boolean, p_limit integer)
 returns table (id text, application text, version text, priority integer)
 language plpgsql stable set search_path = pg_catalog, pg_temp
-set enable_sort = off set enable_incremental_sort = off set plan_cache_mode = force_generic_plan as $$
+set enable_sort = off set enable_incremental_sort = off set plan_cache_mode = force_generic_plan set jit = off as $$
 begin
     if p_partitioned then
         return query

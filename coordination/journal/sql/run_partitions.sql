@@ -39,7 +39,7 @@ $$;
 -- apply to a plain DBOS workflow, or to one that has been admitted.
 create or replace function workflow_coordination.can_start(p_queue text, p_partition text, p_places integer)
 returns boolean language plpgsql set search_path = pg_catalog, pg_temp
-set enable_sort = off set enable_incremental_sort = off as $$
+set enable_sort = off set enable_incremental_sort = off set jit = off as $$
 begin
     return exists (
         select from (select w.priority, w.class_name from dbos.workflow_status w
@@ -54,7 +54,7 @@ $$;
 -- has_work_for returns whether a partition has waiting work that is not bound to a version other than p_version.
 create or replace function workflow_coordination.has_work_for(p_queue text, p_partition text, p_version text)
 returns boolean language plpgsql set search_path = pg_catalog, pg_temp
-set enable_sort = off set enable_incremental_sort = off as $$
+set enable_sort = off set enable_incremental_sort = off set jit = off as $$
 begin
     perform from dbos.workflow_status w
       where w.queue_name = p_queue and w.status = 'ENQUEUED' and w.queue_partition_key = p_partition
@@ -126,7 +126,7 @@ $$;
 
 -- partitions_at_ends returns the partitions of the first 100 and the last 100 workflows that wait in a queue.
 create or replace function workflow_coordination.partitions_at_ends(p_queue text) returns setof text
-language plpgsql set search_path = pg_catalog, pg_temp set enable_sort = off as $$
+language plpgsql set search_path = pg_catalog, pg_temp set enable_sort = off set jit = off as $$
 begin
     return query
     (select w.queue_partition_key from dbos.workflow_status w

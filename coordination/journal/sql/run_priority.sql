@@ -39,7 +39,7 @@ $$;
 -- beyond these may run out of order.
 create or replace function workflow_coordination.must_yield_to_priority(
     p_claim record, p_queue record) returns boolean
-language plpgsql set search_path = pg_catalog, pg_temp set enable_sort = off as $$
+language plpgsql set search_path = pg_catalog, pg_temp set enable_sort = off set jit = off as $$
 declare
     head_size constant integer := 200;
     places constant integer := p_queue.partition_concurrency;

@@ -3,7 +3,7 @@ package main
 
 import (
 	"fmt"
-	"log"
+	"os"
 	"slices"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
@@ -15,7 +15,8 @@ import (
 func main() {
 	statements, err := dbos.MigrationStatements(journal.Schema, 1)
 	if err != nil {
-		log.Fatal(err)
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
 	}
 	if version := "v" + journal.SDKVersion(); !slices.Contains(reviewed.Versions(), version) {
 		fmt.Printf("{%q, %d, %q},\n", version, journal.Catalog(), reviewed.Digest(statements))
