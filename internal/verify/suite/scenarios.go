@@ -50,12 +50,6 @@ func (s *Service) runsAsConfigured(t *testing.T) {
 	root.RequireEmptyPlan(t, s.Options)
 }
 
-// Status 1 stands for warnings, such as those about the workers that an earlier run of these scenarios has ended.
-func (s *Service) doctorFindsNoError(t *testing.T) {
-	status, said := s.kesita(t.Context(), "", "doctor")
-	require.LessOrEqual(t, status, 1, "kesita doctor: %s", said)
-}
-
 func (s *Service) workerIsRevoked(t *testing.T) {
 	s.interrupt(t, func(victim worker) {
 		status, said := s.kesita(t.Context(), "", "executors", "revoke", victim.executor, "--force")
