@@ -395,7 +395,7 @@ func TestOnlyTheOwnersLoginOperates(t *testing.T) {
 	}
 	for _, args := range [][]string{{"explain", "x"}, {"workflows", "show", "x"}, {"workflows", "result", "x"}} {
 		a := call(t, p.operated(), "", args...)
-		require.Equal(t, coordination.ExitRefused, a.code, "%v finds no such workflow: %s", args, a.stderr)
+		require.Equal(t, coordination.ExitUsage, a.code, "%v finds no such workflow: %s", args, a.stderr)
 	}
 	require.Equal(t, 1, p.count(t, `select count(*) from workflow_coordination.executor where state = 'active' and expires_at > now()`))
 
