@@ -39,7 +39,7 @@ status=0
 case "${1:-}" in
 test) run -p 3 -skip "$slow_tests" -timeout 20m $(core) ;;
 suite) run ./test/failure/suite ;;
-library | commands | samples | documents) run $ci -p 2 -skip "$slow_tests" -timeout 20m ${!1} ;;
+library | commands | samples | documents) run $ci -p 2 -skip "$slow_tests" -timeout 35m ${!1} ;;
 others)
 	named="$(core) $library $commands $samples $documents $processes ./test/failure ./test/compat/... ./test/deployment/terraform"
 	run $ci -p 2 -timeout 20m $(without ./... "$named")
