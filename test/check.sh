@@ -52,8 +52,10 @@ ci() {
 	# The failure tests hold real workers to deadlines, so they are compiled here, before they begin. "compat" mostly waits.
 	together compat 'compiled modules'
 	# The failure tests start dozens of workers at once, and those of "processes" compile programs. Together they would starve each other.
-	together failures nemesis
+	ADOPTED=false together failures nemesis
 	together processes early
+	# Alone, because its workers have half a second to connect through TLS and PgBouncer, which a busy machine does not allow.
+	ADOPTED=true stages nemesis
 }
 
 infrastructure() {
