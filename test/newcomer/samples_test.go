@@ -24,6 +24,7 @@ func TestAdoption_TheSamplesCompile(t *testing.T) {
 		require.NotEmpty(t, blocks, page)
 		for _, block := range blocks {
 			body := declaration.ReplaceAllString(removed.ReplaceAllString(block[1], ""), "$0\n_, _ = $1, err")
+			body = strings.ReplaceAll(body, `return "", `, "return ") // a sample may be a part of a workflow
 			if !strings.Contains(body, "\nreturn ") {
 				body += "return err\n"
 			}
