@@ -109,7 +109,7 @@ func TestCost_DoesNotGrowWithTenTimesTheRows(t *testing.T) {
 		}},
 		"TheMonitorOfAnIdleProcess": {
 			configure("", ""), `select workflow_coordination.observe_queues(` + onlyExecutor + `, '{q, other}',
-				array(select 'job-' || generate_series(1, (select max(created_at) from dbos.workflow_status))))`,
+				array(select 'job-' || generate_series(1, (select max(created_at) from dbos.workflow_status))), p_skip_empty => true)`,
 			[]string{jobs("PENDING", "null")},
 		},
 	} {

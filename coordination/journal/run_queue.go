@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/kesita/platform/coordination/internal/bulk"
 )
 
 // Observation is the state of one queue as the queue monitor sees it.
@@ -15,7 +17,7 @@ type Observation struct {
 	Backlog int64
 	More    bool
 	// Capacity is the number of slots that are free both in the whole queue and in this process. It
-	// is nil if there is no limit, and is not counted for a queue in which nothing waits.
+	// is nil if there is no limit.
 	Capacity *int64
 	// Poll is the queue's polling interval.
 	Poll time.Duration
@@ -24,7 +26,7 @@ type Observation struct {
 // Observe reads the state of the named queues. running holds the workflow ID of each run in this
 // process.
 func (j *Journal) Observe(ctx context.Context, queues, running []string) ([]Observation, error) {
-	list, err := rows[Observation](ctx, j.control, runQueries.Get("observe"), j.executor, queues, running)
+	list, err := rows[Observation](ctx, j.control, runQueries.Get("observe"), j.executor, queues, running, bulk.SkipsEmptyQueues(ctx))
 	if err != nil {
 		return nil, fmt.Errorf("observe queues: %w", err)
 	}

@@ -81,7 +81,7 @@ func TestCapacityCountsWhatReallyRunsHere(t *testing.T) {
 	v.exec(t, `insert into dbos.queues (queue_id, name) values ('other', 'other')`)
 	own := func(id string) journaltest.Row { return v.running(v.own).With("workflow_uuid", id) }
 	v.insert(t, own("plain"), own("cancelled").With("status", "CANCELLED").With("queue_name", nil),
-		own("resumed").With("queue_name", journal.InternalQueue), own("other").With("queue_name", "other"), v.running(v.peer), v.running(v.dead), v.waiting())
+		own("resumed").With("queue_name", journal.InternalQueue), own("other").With("queue_name", "other"), v.running(v.peer), v.running(v.dead))
 	require.EqualValues(t, 3, *v.observe(t, "plain").Capacity, "the whole queue counts everybody's rows")
 	require.EqualValues(t, 1, *v.observe(t, "plain", "plain", "cancelled", "resumed", "deleted", "other").Capacity)
 	v.insert(t, own("moved").With("queue_name", "other").With("status", "ENQUEUED"))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/kesita/platform/coordination/event"
+	"github.com/kesita/platform/coordination/internal/bulk"
 	"github.com/kesita/platform/coordination/journal"
 	"github.com/kesita/platform/coordination/loop"
 	"github.com/kesita/platform/coordination/timing"
@@ -54,7 +55,8 @@ func (q *Queues) RunOnce(ctx context.Context) error {
 		maps.DeleteFunc(q.waits, func(name string, _ wait) bool { return gone(name) })
 		maps.DeleteFunc(q.claims, func(name string, _ int64) bool { return gone(name) })
 	}
-	observations, err := c.Journal.Observe(ctx, slices.DeleteFunc(append(served, journal.InternalQueue), q.hasClaimed), c.Host.Running())
+	unclaimed := slices.DeleteFunc(append(served, journal.InternalQueue), q.hasClaimed)
+	observations, err := c.Journal.Observe(bulk.SkipEmptyQueues(ctx), unclaimed, c.Host.Running())
 	began := time.Now()
 	for _, o := range observations {
 		q.check(ctx, o)

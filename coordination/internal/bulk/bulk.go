@@ -1,4 +1,4 @@
-// Package bulk has the size of the transactions in which many workflows are changed.
+// Package bulk limits the work of the statements that change or count many workflows.
 package bulk
 
 import "context"
@@ -17,3 +17,14 @@ func OneBatch(ctx context.Context) context.Context {
 
 // IsOneBatch reports whether ctx is derived from OneBatch.
 func IsOneBatch(ctx context.Context) bool { return ctx.Value(oneBatchKey{}) != nil }
+
+type skipEmptyKey struct{}
+
+// SkipEmptyQueues returns a context with which Journal.Observe leaves out the capacity of a queue in which nothing
+// waits. To count it, the server reads the row of each run in the process. It is a context for the same reason as OneBatch.
+func SkipEmptyQueues(ctx context.Context) context.Context {
+	return context.WithValue(ctx, skipEmptyKey{}, true)
+}
+
+// SkipsEmptyQueues reports whether ctx is derived from SkipEmptyQueues.
+func SkipsEmptyQueues(ctx context.Context) bool { return ctx.Value(skipEmptyKey{}) != nil }

@@ -30,10 +30,10 @@ begin
     -- "create or replace" fails if a function's result or parameter names have changed, and adds an
     -- overload if it has gained parameters. Outdated forms must therefore be dropped. Each pair
     -- below is a function, and a parameter or result column that only its current form has.
-    -- No worker that can run beside this release calls an outdated form.
+    -- The current form accepts the calls of every worker that can run beside this release.
     select string_agg(p.oid::regprocedure::text, ', ') into outdated
       from pg_proc p
-      join (values ('held_and_parked', 'p_probation_ms'), ('next_group', 'p_step_ms'), ('note_failure', 'p_number'), ('observe_queues', 'p_running'),
+      join (values ('held_and_parked', 'p_probation_ms'), ('next_group', 'p_step_ms'), ('note_failure', 'p_number'), ('observe_queues', 'p_skip_empty'),
                    ('own_claims', 'config_name'), ('read_checkpoints', 'part'), ('record_step', 'p_took_ms'), ('recover_executor', 'held'),
                    ('return_claim', 'p_max_attempts'), ('return_set_aside', 'p_step_ms'), ('take_answer', 'p_step')) as latest (name, mark) on latest.name = p.proname
      where p.pronamespace = 'workflow_coordination'::regnamespace and latest.mark <> all (p.proargnames);

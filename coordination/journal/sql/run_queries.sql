@@ -8,7 +8,7 @@ select workflow_coordination.note_sdk_workflows($1, $2)
 select workflow_coordination.note_sdk_process($1, $2, $3)
 
 -- name: observe
-select queue, backlog, more, capacity, poll from workflow_coordination.observe_queues($1, $2, $3)
+select queue, backlog, more, capacity, poll from workflow_coordination.observe_queues($1, $2, $3, $4)
 
 -- name: limit
 select workflow_coordination.limit_queues($1, $2, $3, $4)

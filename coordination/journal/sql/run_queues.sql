@@ -213,9 +213,10 @@ end
 $$;
 
 -- observe_queues returns a journal.Observation for each name in p_queues. p_running lists the runs in
--- the executor's process. It locks no rows, and reads the next 1000 workflows of each queue. It counts
--- the used slots only where work waits and a limit is set.
-create or replace function workflow_coordination.observe_queues(p_executor uuid, p_queues text[], p_running text[])
+-- the executor's process. It locks no rows, and reads the next 1000 workflows of each queue. With
+-- p_skip_empty, it does not count the used slots of a queue in which nothing waits.
+create or replace function workflow_coordination.observe_queues(
+    p_executor uuid, p_queues text[], p_running text[], p_skip_empty boolean default false)
 returns table (queue text, backlog bigint, more boolean, capacity bigint, poll interval)
 language plpgsql stable security definer set search_path = pg_catalog, pg_temp
 set enable_seqscan = off set enable_bitmapscan = off set enable_sort = off set max_parallel_workers_per_gather = 0
@@ -225,20 +226,19 @@ declare
 begin
     return query
     select n.name, head.own, head.seen = 1000,
-           least(case when head.seen > 0 and q.concurrency is not null then q.concurrency - (
+           least(case when head.count_slots and q.concurrency is not null then q.concurrency - (
                      select count(*) from dbos.workflow_status w where w.status = 'PENDING' and w.queue_name = n.name)
                  end,
-                 case when head.seen > 0 and q.worker_concurrency is not null
+                 case when head.count_slots and q.worker_concurrency is not null
                       then q.worker_concurrency - workflow_coordination.runs_in_queue(p_executor, n.name, p_running)
                  end,
                  (select 0 from workflow_coordination.paused_queue p where p.queue_name = n.name)),
            make_interval(secs => coalesce(q.polling_interval_sec, 1))
       from workflow_coordination.executor e, unnest(p_queues) n (name) left join dbos.queues q on q.name = n.name,
            lateral (
-           select count(*) as seen,
+           select count(*) as seen, count(*) > 0 or not p_skip_empty as count_slots,
                   count(*) filter (where coalesce(w.application_version, latest) = e.application_version
-                                                       and coalesce(w.application_name, e.application_name)
-                                                           = e.application_name) as own
+                                     and coalesce(w.application_name, e.application_name) = e.application_name) as own
              from (select s.application_name, s.application_version from dbos.workflow_status s
                     where s.status = 'ENQUEUED' and s.queue_name = n.name order by s.priority, s.created_at
                     limit 1000) w) head
