@@ -512,7 +512,7 @@ func (a *adoptedApp) shutdown(ctx context.Context) error {
 	}
 }
 
-func (a *adoptedApp) discardSDK() error {
+func (a *adoptedApp) closeUnlaunchedSDK() error {
 	if a.shared != nil {
 		a.interrupt(nil) // dbos.Shutdown would close the application's pool
 		return nil

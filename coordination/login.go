@@ -19,7 +19,7 @@ var errLoginRefused = fmt.Errorf("the worker cannot open new connections: %w", p
 
 // loginWatch deals with a login that is refused, as after a change of its password. The open connections still work,
 // so the lease stays valid, and no peer would take the work. While the refusal lasts, the worker is not ready and claims
-// nothing, and it discards each run at its next step. After Timing.Watchdog it exits, to start with new credentials.
+// nothing, and it aborts each run at its next step. After Timing.Watchdog it exits, to start with new credentials.
 type loginWatch struct {
 	*loop.Loop
 	r *Runtime

@@ -66,7 +66,7 @@ func locksBeforeCheckpoint() bool {
 	return !strings.Contains(source, "@v1.4.") && !strings.Contains(source, "@v1.5.")
 }
 
-func TestPatience_ADiscardedRunRecordsNoOutcomeHoweverLongTheServerIsReadOnly(t *testing.T) {
+func TestPatience_AnAbortedRunRecordsNoOutcomeHoweverLongTheServerIsReadOnly(t *testing.T) {
 	t.Parallel()
 	b, pace := newBank(t, true), timing.Production().Scale(0.1)
 	a := b.prepare(t, pace)

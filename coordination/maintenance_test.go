@@ -302,8 +302,8 @@ func TestMaintenance_ARunContinuesOnlyIfTheServerHasWhatItReliesOn(t *testing.T)
 	})
 }
 
-// The SDK repeats a step whatever its error is, and a discarded run gets nothing but errors.
-func TestMaintenance_ADiscardedRunDoesNotKeepItsWorkflowUntilItsRetriesAreUsedUp(t *testing.T) {
+// The SDK repeats a step whatever its error is, and an aborted run gets nothing but errors.
+func TestMaintenance_AnAbortedRunDoesNotKeepItsWorkflowUntilItsRetriesAreUsedUp(t *testing.T) {
 	t.Parallel()
 	for name, call := range map[string]func(context.Context, *plainApp, string) error{
 		"Statement": execute(addOrder, "credit"),

@@ -45,7 +45,7 @@ func newRuntime(config Config, s settings) *Runtime {
 	r.Observe(config.Observer)
 	r.identity.Refused = r.refused
 	r.fence, r.handovers = runfence.New(r.terminate), r.newHandovers()
-	r.fence.Discarded = r.requeueDiscarded
+	r.fence.Aborted = r.requeueAborted
 	r.loginWatch = newLoginWatch(r)
 	r.runs = managedRuns{r}
 	r.drain.claims, r.drain.empty = loop.New(loop.Every(timing.DrainPoll), r.returnClaims), make(chan struct{})
@@ -59,7 +59,7 @@ func (r *Runtime) open(ctx context.Context, steps ...func(context.Context) error
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			noteStart(err)
-			_ = r.discard(ctx) // the step's error is the one to report
+			_ = r.closeUnlaunched(ctx) // the step's error is the one to report
 			return err
 		}
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/kesita/platform/coordination/timing"
 )
 
-// checkRuns implements lease.Config.Check. Unless the server is known to have lost nothing, it discards each run whose
-// claim or checkpoints are gone, and has each step repeated whose writes may be. A discarded run's workflow goes back into
+// checkRuns implements lease.Config.Check. Unless the server is known to have lost nothing, it aborts each run whose
+// claim or checkpoints are gone, and has each step repeated whose writes may be. An aborted run's workflow goes back into
 // its queue at no cost, and continues from the journal.
 func (r *Runtime) checkRuns(ctx context.Context, tx pgx.Tx, change lease.Change) error {
 	if !r.mayRun.Load() {
@@ -31,25 +31,25 @@ func (r *Runtime) checkRuns(ctx context.Context, tx pgx.Tx, change lease.Change)
 	if err != nil {
 		return err
 	}
-	discarded := 0
-	for _, id := range slices.Concat(lost, runs.Discarded) {
+	aborted := 0
+	for _, id := range slices.Concat(lost, runs.Aborted) {
 		if id != r.journal.ProbeQueue() && !r.fence.Latest(id).Ended() {
-			discarded++
+			aborted++
 			r.endRun(id)
 			go r.returnDropped(id)
 		}
 	}
-	r.logChange(ctx, change, discarded, runs.InDoubt)
+	r.logChange(ctx, change, aborted, runs.InDoubt)
 	return nil
 }
 
-func (r *Runtime) logChange(ctx context.Context, change lease.Change, discarded, inDoubt int) {
+func (r *Runtime) logChange(ctx context.Context, change lease.Change, aborted, inDoubt int) {
 	r.log.Warn(ctx, event.Coordination, event.ServerChanged,
-		slog.Bool("clean_restart", change.Intact), slog.Int("runs_discarded", discarded), slog.Int("steps_in_doubt", inDoubt))
+		slog.Bool("clean_restart", change.Intact), slog.Int("runs_discarded", aborted), slog.Int("steps_in_doubt", inDoubt))
 }
 
-// requeueDiscarded implements runfence.Fence.Discarded. Package plain requeues its own workflows.
-func (r *Runtime) requeueDiscarded(workflowID string) {
+// requeueAborted implements runfence.Fence.Aborted. Package plain requeues its own workflows.
+func (r *Runtime) requeueAborted(workflowID string) {
 	r.log.Warn(r.sdk, event.Workflow, event.Infrastructure, slog.String("workflow_id", workflowID))
 	go func() {
 		r.awaitDatabase()

@@ -133,7 +133,7 @@ func (w *ownWorker) launch(ctx context.Context) error {
 func (w *ownWorker) shutdown(ctx context.Context) error {
 	r := w.r
 	if !r.launched {
-		return r.discard(ctx)
+		return r.closeUnlaunched(ctx)
 	}
 	budget := r.drainWithin(ctx)
 	whole, cancel := context.WithTimeout(context.WithoutCancel(ctx), budget)
@@ -175,4 +175,6 @@ func (w *ownWorker) stopWork() error {
 	return nil
 }
 
-func (w *ownWorker) discardSDK() error { return dbos.Shutdown(w.r.sdk, w.r.config.Timing.LeaseCheck) }
+func (w *ownWorker) closeUnlaunchedSDK() error {
+	return dbos.Shutdown(w.r.sdk, w.r.config.Timing.LeaseCheck)
+}

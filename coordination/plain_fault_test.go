@@ -181,7 +181,7 @@ func TestPlain_ARefusedCheckpointIsNoResultOfAStep(t *testing.T) {
 	}
 }
 
-func TestPlain_AParentGetsTheResultOfADiscardedChildsNextRun(t *testing.T) {
+func TestPlain_AParentGetsTheResultOfAnAbortedChildsNextRun(t *testing.T) {
 	t.Parallel()
 	a := openPlain(t, sdkConfig(fixture.Copy(t)))
 	child := a.saga(func(ctx dbos.Context) error {

@@ -17,9 +17,9 @@ import (
 	"github.com/kesita/platform/test/harness/fixture"
 )
 
-// discardBeside runs a workflow whose first run is discarded while its parallel step is in pause. The step goes on when the
+// abortBeside runs a workflow whose first run is aborted while its parallel step is in pause. The step goes on when the
 // second run has finished, and must then fail.
-func discardBeside(t *testing.T, a *plainApp, step func(ctx context.Context, pause func()) error) {
+func abortBeside(t *testing.T, a *plainApp, step func(ctx context.Context, pause func()) error) {
 	t.Helper()
 	paused, resume, returned := make(chan struct{}), make(chan struct{}), make(chan error, 1)
 	order := func(ctx dbos.Context, _ string) (string, error) {
@@ -40,14 +40,14 @@ func discardBeside(t *testing.T, a *plainApp, step func(ctx context.Context, pau
 }
 
 // The statement that would release the lock is refused, so the connection must not go back to its pool.
-func TestDiscard_ASessionLockOfTheRunIsReleased(t *testing.T) {
+func TestAbort_ASessionLockOfTheRunIsReleased(t *testing.T) {
 	t.Parallel()
 	const lock, unlock = `select pg_advisory_lock(4711)`, `select pg_advisory_unlock(4711)`
 	d := fixture.Copy(t)
 	a := openPlain(t, sdkConfig(d), coordination.WithTiming(patient()))
 	db := stdlib.OpenDBFromPool(a.pool)
 	defer func() { _ = db.Close() }()
-	discardBeside(t, a, func(ctx context.Context, pause func()) error {
+	abortBeside(t, a, func(ctx context.Context, pause func()) error {
 		conn, err := db.Conn(ctx)
 		if err != nil {
 			return err
@@ -63,14 +63,14 @@ func TestDiscard_ASessionLockOfTheRunIsReleased(t *testing.T) {
 	harness.Watch(t, d).Await(t, "true", `select pg_try_advisory_xact_lock(4711)`)
 }
 
-func TestDiscard_AnIdleConnectionOfDatabaseSQLStaysUsable(t *testing.T) {
+func TestAbort_AnIdleConnectionOfDatabaseSQLStaysUsable(t *testing.T) {
 	t.Parallel()
 	a := openPlain(t, sdkConfig(fixture.Copy(t)), coordination.WithTiming(patient()))
 	db := stdlib.OpenDBFromPool(a.pool)
 	defer func() { _ = db.Close() }()
 	db.SetMaxIdleConns(1)
 	var before, after int
-	discardBeside(t, a, func(ctx context.Context, pause func()) error {
+	abortBeside(t, a, func(ctx context.Context, pause func()) error {
 		_ = db.QueryRowContext(ctx, `select pg_backend_pid()`).Scan(&before)
 		pause()
 		_, err := a.pool.Exec(ctx, insertOrder, "late")
@@ -80,7 +80,7 @@ func TestDiscard_AnIdleConnectionOfDatabaseSQLStaysUsable(t *testing.T) {
 	require.Equal(t, before, after)
 }
 
-func TestDiscard_AGoroutineThatIgnoresItsErrorsDoesNotDisturbTheNextRun(t *testing.T) {
+func TestAbort_AGoroutineThatIgnoresItsErrorsDoesNotDisturbTheNextRun(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	a, open, goOn := openPlain(t, sdkConfig(d), coordination.WithTiming(patient())), make(chan struct{}), make(chan struct{})
@@ -108,7 +108,7 @@ func TestDiscard_AGoroutineThatIgnoresItsErrorsDoesNotDisturbTheNextRun(t *testi
 	require.Equal(t, 1, a.runs("work"))
 }
 
-func TestDiscard_AChildWithoutStepsRecordsTheOutcomeOfItsNextRun(t *testing.T) {
+func TestAbort_AChildWithoutStepsRecordsTheOutcomeOfItsNextRun(t *testing.T) {
 	t.Parallel()
 	a, running := openPlain(t, sdkConfig(fixture.Copy(t)), coordination.WithTiming(patient())), make(chan struct{})
 	child := func(ctx dbos.Context, _ string) (string, error) {
@@ -136,12 +136,12 @@ func TestDiscard_AChildWithoutStepsRecordsTheOutcomeOfItsNextRun(t *testing.T) {
 	require.Equal(t, 2, a.runs("child"))
 }
 
-func TestDiscard_NoRecordOfAFinishedRunRemains(t *testing.T) {
+func TestAbort_NoRecordOfAFinishedRunRemains(t *testing.T) {
 	t.Parallel()
 	a := openPlain(t, sdkConfig(fixture.Copy(t)), coordination.WithTiming(patient()))
 	order := a.saga(a.cutStep)
 	a.launch(t, order)
-	for _, id := range []string{"discarded", "healthy"} {
+	for _, id := range []string{"aborted", "healthy"} {
 		require.Equal(t, "charged", resultOf(t, a.start(t, order, id)))
 		// A connection of pgx keeps the contexts of its last statements.
 		a.ResetPools()
@@ -154,7 +154,7 @@ func TestDiscard_NoRecordOfAFinishedRunRemains(t *testing.T) {
 }
 
 // A wait ends the run. The workflow may be waiting for the very thing that its parallel step asks for.
-func TestDiscard_AParallelStepOfOurAPIGoesOnWhileItsWorkflowWaits(t *testing.T) {
+func TestAbort_AParallelStepOfOurAPIGoesOnWhileItsWorkflowWaits(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	a := openPlain(t, sdkConfig(d), coordination.WithQueues(coordination.Queue{Name: orders, Concurrency: 2}))
@@ -179,7 +179,7 @@ func TestDiscard_AParallelStepOfOurAPIGoesOnWhileItsWorkflowWaits(t *testing.T) 
 	require.Equal(t, "1", o.Text(t, countOrders, "asked"))
 }
 
-func TestDiscard_APlainChildOfOurAPIIsNoPartOfItsParentsRun(t *testing.T) {
+func TestAbort_APlainChildOfOurAPIIsNoPartOfItsParentsRun(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	a, o := openPlain(t, sdkConfig(d), coordination.WithQueues(coordination.Queue{Name: orders, Concurrency: 2})), harness.Watch(t, d)

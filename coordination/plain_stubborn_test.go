@@ -27,7 +27,7 @@ func (collectingError) Error() string {
 	return "given up"
 }
 
-func TestDiscard_ARunThatGivesUpLongAfterItWasReplacedRecordsNoOutcome(t *testing.T) {
+func TestAbort_ARunThatGivesUpLongAfterItWasReplacedRecordsNoOutcome(t *testing.T) {
 	t.Parallel()
 	d, pace := fixture.Copy(t), patient()
 	a, o := openPlain(t, sdkConfig(d), coordination.WithTiming(pace)), harness.Watch(t, d)

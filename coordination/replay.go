@@ -36,7 +36,7 @@ type replayCheck struct {
 
 func (c replayCheck) launch(ctx context.Context) error { return c.r.launchReplay(ctx) }
 
-func (c replayCheck) shutdown(ctx context.Context) error { return c.r.discard(ctx) }
+func (c replayCheck) shutdown(ctx context.Context) error { return c.r.closeUnlaunched(ctx) }
 
 // openForReplay is the start of a process that only checks. If the verdict belongs into the summary, so
 // does a failure to start.
@@ -102,7 +102,7 @@ func (r *Runtime) runReplay(ctx context.Context, exited <-chan struct{}) ([]repl
 		if err != nil {
 			return nil, err
 		}
-		defer func() { _ = mover.discard(ctx) }() // it logs a failure, after which the lease expires
+		defer func() { _ = mover.closeUnlaunched(ctx) }() // it logs a failure, after which the lease expires
 		survey.Move = mover.journal.MoveToVersion
 	}
 	list, err := r.journal.UnfinishedOf(ctx, r.config.Application, nil)

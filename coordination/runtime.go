@@ -105,8 +105,8 @@ type mode interface {
 	// launch and shutdown implement the Runtime's methods of these names.
 	launch(ctx context.Context) error
 	shutdown(ctx context.Context) error
-	// discardSDK closes an SDK that was never launched.
-	discardSDK() error
+	// closeUnlaunchedSDK closes an SDK that was never launched.
+	closeUnlaunchedSDK() error
 	// sdkConfig returns the SDK's configuration, without Kesita's pool and executor's ID.
 	sdkConfig() dbos.Config
 	// queues returns the queues that the process is configured to serve.

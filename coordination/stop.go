@@ -364,14 +364,14 @@ func (r *Runtime) releaseLease(ctx context.Context) error {
 	return nil
 }
 
-// discard cleans up a Runtime that was never launched. No workflow has run, so the lease is
+// closeUnlaunched cleans up a Runtime that was never launched. No workflow has run, so the lease is
 // released at once, unless the SDK fails to stop.
-func (r *Runtime) discard(ctx context.Context) error {
+func (r *Runtime) closeUnlaunched(ctx context.Context) error {
 	defer r.watchdog.Stop()
 	defer r.closePools()
 	var err error
 	if r.sdk != nil {
-		err = r.mode.discardSDK()
+		err = r.mode.closeUnlaunchedSDK()
 	}
 	if r.lease == nil {
 		return nil

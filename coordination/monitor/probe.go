@@ -36,6 +36,8 @@ type ProbeConfig struct {
 // Probe runs a small workflow on a private queue every Timing.Probe, one at a time. Its success
 // shows that this process can still claim, execute and record workflows. It proves nothing about
 // the service's queues, because the SDK serves each queue in a separate goroutine; see Queues.
+//
+// The manual calls this workflow the canary, to tell it from the probes of Kubernetes and Azure.
 type Probe struct {
 	*loop.Loop
 	config ProbeConfig

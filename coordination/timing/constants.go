@@ -46,7 +46,7 @@ const (
 // SessionEnd is how long a session that was told to end is expected to keep its locks.
 const SessionEnd = 50 * time.Millisecond
 
-// SessionEndRetryCap is the longest pause between two attempts to end the sessions of a discarded run.
+// SessionEndRetryCap is the longest pause between two attempts to end the sessions of an aborted run.
 const SessionEndRetryCap = 500 * time.Millisecond
 
 // ResultPoll is the longest pause between two polls of a client for a workflow's result.

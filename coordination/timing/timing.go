@@ -308,7 +308,7 @@ func (t Timing) Blind() time.Duration {
 	return t.Watchdog + t.ForcedExit
 }
 
-// Lingering is how long a workflow waits for what is left of a discarded run: a parallel step that is
+// Lingering is how long a workflow waits for what is left of an aborted run: a parallel step that is
 // still open, or code that ignores its errors. Production: 10 s.
 func (t Timing) Lingering() time.Duration {
 	return t.UnrunClaim / 3

@@ -146,9 +146,9 @@ func (h *Host) Names() []string {
 
 // endProcess trips the watchdog. It blames the workflow of ctx, unless cause is a lost lease or a
 // database outage. It then blocks until ctx ends, because an error returned any earlier would be
-// recorded as the workflow's own failure. After a failed checkpoint, a patient host only discards the run.
+// recorded as the workflow's own failure. After a failed checkpoint, a patient host only aborts the run.
 func (h *Host) endProcess(ctx context.Context, reason event.Reason, cause error, attrs ...slog.Attr) error {
-	if reason == event.CheckpointFailed && pgerr.Of(cause) != pgerr.Fenced && h.discard(ctx, attrs...) {
+	if reason == event.CheckpointFailed && pgerr.Of(cause) != pgerr.Fenced && h.abort(ctx, attrs...) {
 		return errReplaced
 	}
 	h.config.Trip(reason, attrs...)
@@ -159,9 +159,9 @@ func (h *Host) endProcess(ctx context.Context, reason event.Reason, cause error,
 	return ctx.Err()
 }
 
-// discard ends the run of ctx if the host is patient, and reports whether it did. recovery.Claims then puts the
+// abort ends the run of ctx if the host is patient, and reports whether it did. recovery.Claims then puts the
 // workflow back into its queue.
-func (h *Host) discard(ctx context.Context, attrs ...slog.Attr) bool {
+func (h *Host) abort(ctx context.Context, attrs ...slog.Attr) bool {
 	r := runOf(ctx)
 	if !h.config.Patient || r == nil || r.fence == nil {
 		return false

@@ -268,7 +268,7 @@ func (h *Host) Running() (workflowIDs []string) {
 }
 
 // RanSince reports whether the workflow is running in this process, or ended a run here after
-// since, other than to wait or because it was discarded. The host remembers runs for Timing.RunMemory, so since must not be older than that.
+// since, other than to wait or because it was aborted. The host remembers runs for Timing.RunMemory, so since must not be older than that.
 func (h *Host) RanSince(id string, since time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

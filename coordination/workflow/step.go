@@ -302,7 +302,7 @@ func (s *step) awaitLease(ctx, limited context.Context) error {
 
 // timeoutError returns the error for a step whose time is up. That is the error of ctx if the
 // workflow itself has ended, and otherwise ErrStepBudget together with the step's last error. If an outage
-// has used up some of the time, it discards the run instead, and the next run has a new budget.
+// has used up some of the time, it aborts the run instead, and the next run has a new budget.
 func (s *step) timeoutError(ctx, limited context.Context, last error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -316,7 +316,7 @@ func (s *step) timeoutError(ctx, limited context.Context, last error) error {
 		s.away = pgerr.Of(err) == pgerr.Outage
 	}
 	if r.fence != nil && s.away {
-		r.fence.Discard()
+		r.fence.Abort()
 		return r.abortOn(errReplaced)
 	}
 	return fmt.Errorf("step %s: %w of %s: %w", s.name, ErrStepBudget, s.budget, last)

@@ -53,7 +53,7 @@ func RunTransaction[R any](ctx Context, name string, fn func(ctx context.Context
 					return err
 				}
 				record = journal.Record{Name: name, Value: value, Took: time.Since(s.began)}
-				r.fence.DiscardIfInDoubt(number)
+				r.fence.AbortIfInDoubt(number)
 				refused = cmp.Or(r.aborted(), r.admit(record)) // fn may have ignored a message that does not fit
 				if refused != nil {
 					return refused

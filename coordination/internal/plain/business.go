@@ -27,7 +27,7 @@ func (b Business) noteError(ctx context.Context, err error) {
 	if err != nil && !uninformative(ctx) && (pgerr.Of(err) == pgerr.Fenced || b.IsOutage(ctx, err)) {
 		b.Runs.Fault(ctx, err)
 		if !undocumented.Repeats(err) && undocumented.LooksUpTransaction() { // no failed step will follow
-			b.Runs.discard(ctx, b.Runs.of(ctx), err)
+			b.Runs.abort(ctx, b.Runs.of(ctx), err)
 		}
 	}
 }

@@ -1,9 +1,9 @@
 package plain
 
 // A child that is started without a queue inherits its parent's context, and the SDK cancels it for
-// good when that context ends. A discarded parent returns, and its deferred calls may end that
+// good when that context ends. An aborted parent returns, and its deferred calls may end that
 // context. A crash would not have cancelled the child, so such a cancellation is refused, and the
-// child's run is discarded instead.
+// child's run is aborted instead.
 
 // starts records that parent is starting a workflow in this process. parent may be nil.
 func (r *Runs) starts(parent *run, workflowID string) {
@@ -36,7 +36,7 @@ func (r *Runs) forgetParent(workflowID string) {
 
 // spares reports whether the cancellation of these workflows by own must be refused.
 func (r *Runs) spares(own *run, workflowIDs []string) bool {
-	if own == nil || !r.followsDiscard(own) {
+	if own == nil || !r.followsAbort(own) {
 		return false
 	}
 	for _, id := range workflowIDs {
@@ -44,16 +44,16 @@ func (r *Runs) spares(own *run, workflowIDs []string) bool {
 		isChild := own.children[id]
 		r.mu.Unlock()
 		if isChild {
-			r.discardChild(id)
+			r.abortChild(id)
 		}
 	}
 	return true
 }
 
-// followsDiscard reports whether the run was discarded, or its context has ended together with those
-// of all its ancestors below a discarded one. The SDK cancels all levels of a tree at once, in no
+// followsAbort reports whether the run was aborted, or its context has ended together with those
+// of all its ancestors below an aborted one. The SDK cancels all levels of a tree at once, in no
 // particular order.
-func (r *Runs) followsDiscard(own *run) bool {
+func (r *Runs) followsAbort(own *run) bool {
 	for ; own != nil; own = own.parent {
 		if own.fence.Ended() {
 			return true
@@ -65,8 +65,8 @@ func (r *Runs) followsDiscard(own *run) bool {
 	return false
 }
 
-// discardChild discards the run of a child whose context has ended.
-func (r *Runs) discardChild(workflowID string) {
+// abortChild aborts the run of a child whose context has ended.
+func (r *Runs) abortChild(workflowID string) {
 	if known := r.config.Fence.Latest(workflowID); known != nil && !known.Ended() {
 		known.End()
 		return

@@ -2,12 +2,12 @@
 // runs inside them, so everything here is done by tracers on their connection pools.
 //
 // The database confirms the lease before each step. If a platform fault may have become the result
-// of a step, the run is discarded, and is from then on as harmless as a crashed one. Package runfence
+// of a step, the run is aborted, and is from then on as harmless as a crashed one. Package runfence
 // refuses its statements, it cannot cancel its children, and its outcome is dropped. The workflow
 // then returns to its queue and continues from its last checkpoint. A caller that holds its handle
 // gets the outcome of that later run.
 //
-// Discarding a run writes nothing. If the process or the database stops at any point, the workflow
+// Aborting a run writes nothing. If the process or the database stops at any point, the workflow
 // is still pending with its earlier checkpoints, and a takeover or recovery.Claims continues it.
 //
 // Journal is the tracer of the SDK's pool, and Business that of the application's pools. Runs keeps

@@ -14,7 +14,7 @@ import (
 
 // A draining worker holds each run that a peer can continue where it asks for the connection with which its
 // next step would begin. There it occupies no connection, and its parallel steps can still finish. So can the
-// steps of its children, which its deferred calls might cancel. The run is then discarded, and the step fails.
+// steps of its children, which its deferred calls might cancel. The run is then aborted, and the step fails.
 
 // Standing is what a run is doing, as far as a drain is concerned. If several apply, the greatest
 // counts.

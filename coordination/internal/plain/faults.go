@@ -33,7 +33,7 @@ func (u *unattributed) add(f fault) {
 }
 
 // Fault records a platform error that is about to be returned to the code that uses ctx. If the
-// current step then fails, its run is discarded. If the step handles the error and succeeds, its
+// current step then fails, its run is aborted. If the step handles the error and succeeds, its
 // result is recorded as usual. A refusal by the fence also ends the process.
 func (r *Runs) Fault(ctx context.Context, err error) {
 	now, own := fault{err, time.Now()}, r.of(ctx)
@@ -47,7 +47,7 @@ func (r *Runs) Fault(ctx context.Context, err error) {
 	}
 	r.mu.Unlock()
 	if pgerr.Of(err) == pgerr.Fenced {
-		r.discard(ctx, own, err)
+		r.abort(ctx, own, err)
 		r.config.Trip(event.FenceRefused, event.Fault(err))
 	}
 }

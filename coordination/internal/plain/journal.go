@@ -109,7 +109,7 @@ func (j Journal) TraceQueryStart(ctx context.Context, conn *pgx.Conn, q pgx.Trac
 	own := j.Runs.of(ctx)
 	if use == undocumented.Cancelling {
 		if _, inRun := j.Runs.runOf(ctx); !inRun && own != nil && slices.Equal(undocumented.Cancelled(q.Args), []string{own.workflowID}) {
-			return ctx // the caller that started the discarded run has cancelled it
+			return ctx // the caller that started the aborted run has cancelled it
 		}
 		if j.Runs.spares(own, undocumented.Cancelled(q.Args)) {
 			return runfence.Refuse(ctx)
@@ -129,7 +129,7 @@ func then(ctx context.Context, next afterSuccess) context.Context {
 	return context.WithValue(ctx, afterSuccessKey{}, next)
 }
 
-// ending keeps a run from recording an outcome if it was discarded, if a drain holds one of its
+// ending keeps a run from recording an outcome if it was aborted, if a drain holds one of its
 // steps, or if another executor has claimed the workflow.
 func (j Journal) ending(ctx context.Context, args []any) context.Context {
 	workflowID := undocumented.EndedWorkflow(args)
@@ -142,7 +142,7 @@ func (j Journal) ending(ctx context.Context, args []any) context.Context {
 }
 
 // prepare does what a statement needs before it is sent. own is its run, or nil. Before a step, it
-// waits until the lease is confirmed. It discards a run whose step has failed after a platform
+// waits until the lease is confirmed. It aborts a run whose step has failed after a platform
 // fault.
 func (j Journal) prepare(ctx context.Context, own *run, use undocumented.Use, q pgx.TraceQueryStartData) context.Context {
 	step := undocumented.StepOf(q.Args)
@@ -162,7 +162,7 @@ func (j Journal) prepare(ctx context.Context, own *run, use undocumented.Use, q 
 		}
 		if began := j.Runs.stepEnded(own, step); use == undocumented.StepFailure && !own.fence.Ended() {
 			if cause := j.Runs.causeOf(ctx, own, step, began); cause != nil {
-				j.Runs.discard(ctx, own, cause)
+				j.Runs.abort(ctx, own, cause)
 			}
 		}
 	case undocumented.Starting:
@@ -212,7 +212,7 @@ func (j Journal) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, q pgx.TraceQ
 func (Journal) TraceRelease(_ *pgxpool.Pool, data pgxpool.TraceReleaseData) { runfence.Done(data.Conn) }
 
 // noteError handles an error on the SDK's pool. If it is a platform fault that the SDK will pass on to
-// a workflow instead of retrying, that run is discarded.
+// a workflow instead of retrying, that run is aborted.
 func (j Journal) noteError(ctx context.Context, err error) {
 	if !pgerr.Infrastructure(err) && !signin.Refused(err) || uninformative(ctx) {
 		return
@@ -223,7 +223,7 @@ func (j Journal) noteError(ctx context.Context, err error) {
 	}
 	j.Runs.Fault(ctx, err)
 	if !undocumented.Repeats(err) {
-		j.Runs.discard(ctx, j.Runs.of(ctx), err)
+		j.Runs.abort(ctx, j.Runs.of(ctx), err)
 	}
 }
 

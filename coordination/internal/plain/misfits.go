@@ -13,7 +13,7 @@ import (
 	"github.com/kesita/platform/coordination/internal/undocumented"
 )
 
-// A run whose code does not fit its history is discarded, and its workflow is parked instead of being put
+// A run whose code does not fit its history is aborted, and its workflow is parked instead of being put
 // back into its queue. Its calls fail as at a shutdown, so it can record no compensation and no further try.
 
 // fitting is what a run has shown about its history.
@@ -84,7 +84,7 @@ func (r *Runs) Watch(entry undocumented.Entry) undocumented.Entry {
 	}
 }
 
-// misfit discards a run. What the calling goroutine does about the error is refused, whatever its context.
+// misfit aborts a run. What the calling goroutine does about the error is refused, whatever its context.
 func (r *Runs) misfit(own *run, difference string) {
 	if !own.fence.Ended() { // otherwise it may have taken another path because its calls are refused
 		own.difference.CompareAndSwap(nil, &difference)
@@ -114,7 +114,7 @@ func noLongerDecodes(step int) string {
 	return fmt.Sprintf("the result of step %d no longer decodes into the code's type", step)
 }
 
-// checkEnd discards a run whose function has returned before the end of its history, unless
+// checkEnd aborts a run whose function has returned before the end of its history, unless
 // Config.MayEndEarly allows that. A run that has got to a step without a checkpoint is past that end.
 func (r *Runs) checkEnd(ctx dbos.Context, own *run, err error) {
 	if own.advanced.Load() || own.fence.Ended() || ctx.Err() != nil ||
@@ -130,13 +130,13 @@ func (r *Runs) checkEnd(ctx dbos.Context, own *run, err error) {
 	defer cancel()
 	switch next, name, failure := r.config.StepAfter(limited, own.workflowID, last); {
 	case failure != nil:
-		r.discard(ctx, own, failure)
+		r.abort(ctx, own, failure)
 	case next < 0:
 	case last < 0 && undocumented.IsInputError(err):
 		r.misfit(own, "the input no longer decodes into the code's type")
 	default:
 		if may, failure := r.config.MayEndEarly(limited, own.workflowID, next); failure != nil {
-			r.discard(ctx, own, failure)
+			r.abort(ctx, own, failure)
 		} else if !may {
 			r.misfit(own, fmt.Sprintf("the code ends before step %d (%.200q)", next, name))
 		}

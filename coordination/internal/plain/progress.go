@@ -137,7 +137,7 @@ func (p *Progress) statementBegins(ctx context.Context, use undocumented.Use, q 
 		}
 		return context.WithValue(ctx, stepKey{}, lookup)
 	case undocumented.StepSuccess, undocumented.StepFailure:
-		p.fenceOf(ctx).DiscardIfInDoubt(undocumented.StepOf(args).Number)
+		p.fenceOf(ctx).AbortIfInDoubt(undocumented.StepOf(args).Number)
 		return context.WithValue(ctx, stepKey{}, stepStatement{Step: undocumented.StepOf(args), use: use, sent: time.Now()})
 	case undocumented.History:
 		if !undocumented.RecordsCall(q.SQL) {
@@ -155,7 +155,7 @@ func (p *Progress) statementBegins(ctx context.Context, use undocumented.Use, q 
 // of one of the application's steps, it reports that step to the observers.
 func (p *Progress) statementEnds(ctx context.Context, q pgx.TraceQueryEndData) {
 	hasRow := q.Err == nil && q.CommandTag.RowsAffected() > 0
-	// The outcome of a discarded run matches no row, and a later run may own the record by now.
+	// The outcome of an aborted run matches no row, and a later run may own the record by now.
 	if id, ends := ctx.Value(endedKey{}).(string); ends && hasRow {
 		p.mu.Lock()
 		p.forget(id)

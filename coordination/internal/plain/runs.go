@@ -67,7 +67,7 @@ type Runs struct {
 
 	// mu guards the fields below, and those of each run that say so.
 	mu sync.Mutex
-	// unreturned has the discarded runs that have not yet left this process, oldest first, by workflow
+	// unreturned has the aborted runs that have not yet left this process, oldest first, by workflow
 	// ID.
 	unreturned map[string][]*run
 	// abandoned has the workflows that have had a stubborn run.
@@ -78,7 +78,7 @@ type Runs struct {
 	// again.
 	handedOver map[string]time.Time
 	faults     unattributed
-	// requeuePauses has the latest discard of each workflow, for the back-off.
+	// requeuePauses has the latest abort of each workflow, for the back-off.
 	requeuePauses map[string]requeuePause
 }
 
@@ -87,7 +87,7 @@ type attached struct {
 	*undocumented.Inside
 }
 
-// run is one execution of a workflow of dbos.RegisterWorkflow. It is discarded once its fence has
+// run is one execution of a workflow of dbos.RegisterWorkflow. It is aborted once its fence has
 // been ended, for whatever reason.
 type run struct {
 	fence             *runfence.Run
@@ -111,7 +111,7 @@ type run struct {
 	children map[string]bool
 	// last is the last platform fault that was returned to code with this run's context.
 	last fault
-	// pendingReturn is set when the run is discarded before its function has returned.
+	// pendingReturn is set when the run is aborted before its function has returned.
 	pendingReturn *pendingReturn
 	// abandoned is the pendingReturn of a stubborn run, which lasts as long as the run's context.
 	abandoned *pendingReturn
@@ -184,14 +184,14 @@ func (r *Runs) sentByManaged(ctx context.Context) bool {
 }
 
 // of returns the record of the plain run that a call with ctx belongs to, or nil. On the goroutine of
-// a discarded run, that is the discarded run even if ctx is not derived from the run's context.
+// an aborted run, that is the aborted run even if ctx is not derived from the run's context.
 func (r *Runs) of(ctx context.Context) *run {
 	if _, managed := r.managed(ctx); managed {
 		return nil
 	}
 	of, inRun := r.runOf(ctx)
 	if !inRun {
-		return r.caller().discarded()
+		return r.caller().aborted()
 	}
 	anchor := weak.Make(of.Anchor)
 	if known, found := r.byAnchor.Load(anchor); found {
@@ -238,7 +238,7 @@ func (r *Runs) forget(gone *run) {
 }
 
 // Surrender records that another worker may claim the workflow. A run of it that has not used the
-// database yet is unknown to the fence, and is discarded as soon as it does.
+// database yet is unknown to the fence, and is aborted as soon as it does.
 func (r *Runs) Surrender(workflowID string) {
 	at := time.Now()
 	r.mu.Lock()
@@ -298,16 +298,16 @@ func (r *Runs) stepEnded(own *run, step undocumented.Step) (began time.Time) {
 	return began
 }
 
-// caller is what is known about a goroutine of a discarded run.
+// caller is what is known about a goroutine of an aborted run.
 type caller struct {
-	// run is the discarded run whose code the goroutine executes.
+	// run is the aborted run whose code the goroutine executes.
 	run *run
 	// awaits is set instead when the run's function has returned, and the SDK is about to wait on
 	// this goroutine for the outcome of this workflow.
 	awaits string
 }
 
-func (c *caller) discarded() *run {
+func (c *caller) aborted() *run {
 	if c == nil {
 		return nil
 	}
@@ -346,7 +346,7 @@ func (r *Runs) forgetCaller() {
 
 // awaitLease returns nil once the database has confirmed the lease, and retries while the database
 // does not answer. A process that is about to end must start no step, so after the watchdog's
-// verdict it blocks until the SDK is shut down. If the worker's login is refused, it discards own, which may be nil.
+// verdict it blocks until the SDK is shut down. If the worker's login is refused, it aborts own, which may be nil.
 func (r *Runs) awaitLease(ctx context.Context, own *run) error {
 	sdk := r.sdk.Load()
 	for sdk.Err() == nil {
@@ -359,7 +359,7 @@ func (r *Runs) awaitLease(ctx context.Context, own *run) error {
 		case err == nil:
 			return nil
 		case own != nil && signin.Refused(err):
-			r.discard(ctx, own, err)
+			r.abort(ctx, own, err)
 			return runfence.ErrEnded
 		case pgerr.Of(err) == pgerr.Fenced:
 			r.config.Trip(event.LeaseLost, event.Fault(err))

@@ -41,7 +41,7 @@ func (r *Runs) checkSkippedWait(ctx context.Context, own *run, step int, args []
 	defer cancel()
 	next, name, err := r.config.StepAfter(limited, own.workflowID, step-1)
 	if err != nil {
-		r.discard(ctx, own, err)
+		r.abort(ctx, own, err)
 	}
 	if next < 0 || next == step && name == undocumented.GetResultStep {
 		own.skippedWait.Store(nil)
@@ -89,7 +89,7 @@ func (r *Runs) repeatWait(ctx context.Context, own *run, skipped *skippedWait, q
 	awaited := undocumented.PolledWorkflow(q.SQL, q.Args)
 	switch quarantined, ended, err := r.config.Awaited(limited, awaited); {
 	case err != nil:
-		r.discard(ctx, own, err)
+		r.abort(ctx, own, err)
 	case quarantined:
 		return fail(undocumented.Quarantine(awaited))
 	case !ended:

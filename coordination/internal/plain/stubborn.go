@@ -9,7 +9,7 @@ import (
 	"github.com/kesita/platform/coordination/timing"
 )
 
-// A discarded run gets an error from each of its calls, and normally returns. One that ignores the
+// An aborted run gets an error from each of its calls, and normally returns. One that ignores the
 // errors and tries again for ever is stubborn, and would keep its workflow from running. It is taken
 // off the SDK's list, so that the workflow continues in another run. Its calls go on failing.
 const (
@@ -28,7 +28,7 @@ type latestRun struct {
 	listing   *undocumented.Listed
 }
 
-// noteRefusal counts a refused statement of a discarded run.
+// noteRefusal counts a refused statement of an aborted run.
 func (r *Runs) noteRefusal(ctx context.Context, own *run) {
 	r.mu.Lock()
 	d := own.pendingReturn
@@ -48,7 +48,7 @@ func (r *Runs) noteRefusal(ctx context.Context, own *run) {
 	}
 }
 
-// Refused is called when a discarded run is refused a connection of the application, or a request. The SDK tries a step
+// Refused is called when an aborted run is refused a connection of the application, or a request. The SDK tries a step
 // again whatever its error is, so a step with many retries makes its run stubborn too.
 func (r *Runs) Refused(ctx context.Context) {
 	if own := r.of(ctx); own != nil && undocumented.InStep() {
@@ -56,7 +56,7 @@ func (r *Runs) Refused(ctx context.Context) {
 	}
 }
 
-// adoptCaller treats the calling goroutine as part of a discarded run from now on. The caller holds mu.
+// adoptCaller treats the calling goroutine as part of an aborted run from now on. The caller holds mu.
 func (r *Runs) adoptCaller(own *run) {
 	if d := own.pendingReturn; d != nil && r.caller() == nil {
 		d.cleanUps = append(d.cleanUps, r.noteCaller(&caller{run: own}))

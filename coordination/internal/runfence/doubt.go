@@ -7,7 +7,7 @@ import (
 
 // A step is in doubt if the server may have lost one of its writes; see Fence.Account. It goes on and may write, because
 // it could otherwise not note what it does in other systems. But its result is not recorded: when it has returned, its
-// run is discarded, and the next run repeats it. The methods in this file accept a nil *Run.
+// run is aborted, and the next run repeats it. The methods in this file accept a nil *Run.
 
 // openStep is a step that has begun and has no checkpoint. Run.mu guards it.
 type openStep struct {
@@ -30,25 +30,25 @@ func (r *Run) StepBegins(step int) {
 	})
 }
 
-// DiscardIfInDoubt must precede each attempt to write a step's checkpoint. It must follow the admission of the session
+// AbortIfInDoubt must precede each attempt to write a step's checkpoint. It must follow the admission of the session
 // for that attempt, which is where a changed server makes the worker check its runs.
-func (r *Run) DiscardIfInDoubt(step int) {
+func (r *Run) AbortIfInDoubt(step int) {
 	inDoubt := false
 	r.note(func(time.Time) { inDoubt = r.open[step].isInDoubt() })
 	if inDoubt {
-		r.Discard()
+		r.Abort()
 	}
 }
 
-// StepReturned is DiscardIfInDoubt for a caller that has no session yet. A check that puts the step in doubt later
-// discards the run at once.
+// StepReturned is AbortIfInDoubt for a caller that has no session yet. A check that puts the step in doubt later
+// aborts the run at once.
 func (r *Run) StepReturned(step int) {
 	r.note(func(time.Time) {
 		if open := r.open[step]; open != nil {
 			open.returned = true
 		}
 	})
-	r.DiscardIfInDoubt(step)
+	r.AbortIfInDoubt(step)
 }
 
 // HasStepInDoubt reports whether any step of the run is in doubt.
@@ -64,7 +64,7 @@ func (r *Run) hasStep(matches func(*openStep) bool) (found bool) {
 }
 
 // AwaitOtherSteps blocks a step that is in doubt and has returned, until the run's parallel steps have returned too or
-// ctx ends. Discarding the run any earlier would refuse their writes.
+// ctx ends. Aborting the run any earlier would refuse their writes.
 func (r *Run) AwaitOtherSteps(ctx context.Context, step int) {
 	const poll = 50 * time.Millisecond
 	waits := false
@@ -92,13 +92,13 @@ func (r *Run) onlyWaitingStepsAreOpen() bool {
 	return len(r.open) > 0
 }
 
-// Discard ends the run, and tells Fence.Discarded.
-func (r *Run) Discard() {
+// Abort ends the run, and tells Fence.Aborted.
+func (r *Run) Abort() {
 	if r == nil || r.Ended() {
 		return
 	}
 	r.End()
-	if r.fence.Discarded != nil {
-		r.fence.Discarded(r.WorkflowID)
+	if r.fence.Aborted != nil {
+		r.fence.Aborted(r.WorkflowID)
 	}
 }

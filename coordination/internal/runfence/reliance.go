@@ -38,7 +38,7 @@ func (r *Run) Recorded(step int, sent time.Time) {
 	// The step itself is in doubt if the former server has answered, but the check came first. A step that waits in
 	// AwaitOtherSteps would notice too late that its turn has come, because the workflow may return without its result.
 	if inDoubt || due {
-		r.Discard()
+		r.Abort()
 	}
 }
 
@@ -74,9 +74,9 @@ type Account struct {
 	LastSteps, Checkpoints []int32
 	// Continued says for each entry how often the workflow's history has been replaced.
 	Continued []int64
-	// Discarded have been ended already, or must be, because a step that is in doubt has returned.
-	Discarded []string
-	// CutOff are those of Running and Discarded that may have brought the server down.
+	// Aborted have been ended already, or must be, because a step that is in doubt has returned.
+	Aborted []string
+	// CutOff are those of Running and Aborted that may have brought the server down.
 	CutOff []string
 	// InDoubt counts the steps of Running that will be repeated when they have returned.
 	InDoubt int
@@ -111,13 +111,13 @@ func (a *Account) examine(r *Run, kept time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	certain, used := later(r.covered, kept), later(r.usage.latest(), r.fence.withoutRun.latest())
-	cutOff, discard, inDoubt := r.cutOff.After(certain), r.Ended(), 0
+	cutOff, abort, inDoubt := r.cutOff.After(certain), r.Ended(), 0
 	for _, step := range r.open {
 		if used.After(later(certain, step.began)) {
 			step.inDoubt = true
 		}
 		if step.inDoubt {
-			discard = discard || step.returned
+			abort = abort || step.returned
 			inDoubt++
 		}
 	}
@@ -126,11 +126,11 @@ func (a *Account) examine(r *Run, kept time.Time) {
 			r.firstCutOff = r.cutOff
 		}
 		// A step that brings the server down at each try might never return.
-		discard = discard || r.cutOff.After(r.firstCutOff)
+		abort = abort || r.cutOff.After(r.firstCutOff)
 		a.CutOff = append(a.CutOff, r.WorkflowID)
 	}
-	if discard {
-		a.Discarded = append(a.Discarded, r.WorkflowID)
+	if abort {
+		a.Aborted = append(a.Aborted, r.WorkflowID)
 		return
 	}
 	a.InDoubt += inDoubt

@@ -1,7 +1,7 @@
 // Package runfence stops the writes of one run of a workflow, in a process whose lease is still
 // valid. The database's fence cannot do that, because it knows only executors.
 //
-// A run is ended when it is discarded, when a later run of its workflow begins in this process, or
+// A run is ended when it is aborted, when a later run of its workflow begins in this process, or
 // when the workflow is handed over to another worker. From then on, each statement that carries the
 // run's context is refused before it is sent. The sessions on which the run has a statement or a
 // transaction open are terminated, and the next run of the workflow waits until they are gone.
@@ -45,8 +45,8 @@ type Terminate func(ctx context.Context, sessions []Session) (left int, err erro
 
 // Fence knows the latest run of each workflow in this process. Create it with New.
 type Fence struct {
-	// Discarded is called after Run.Discard. It may be nil, and must not block.
-	Discarded func(workflowID string)
+	// Aborted is called after Run.Abort. It may be nil, and must not block.
+	Aborted func(workflowID string)
 
 	terminate Terminate
 	// closed ends the attempts to terminate sessions.

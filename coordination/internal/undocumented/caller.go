@@ -10,7 +10,7 @@ import (
 // using it. A statement that the application sends through dbos.Tx is the application's.
 //
 // It relies on the names of the SDK's two adapters for pgx. If they changed, such statements would
-// be taken for the SDK's, and an error in one could discard its run.
+// be taken for the SDK's, and an error in one could abort its run.
 func CalledBySDK() bool {
 	const sdk = "github.com/dbos-inc/dbos-transact-golang/"
 	var callers [24]uintptr

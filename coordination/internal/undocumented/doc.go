@@ -20,10 +20,10 @@
 //     that changed, an outage could become a step's result, a lost checkpoint could go unnoticed,
 //     and step metrics would be missing; the fence would still hold.
 //   - Refuse, Restrict, ListsAllQueues: every durable call reading a checkpoint first, and an
-//     outcome that finds no row being awaited. If that changed, a run could not be discarded, and
+//     outcome that finds no row being awaited. If that changed, a run could not be aborted, and
 //     processes would run each other's probes.
 //   - Started, Cancelled, KeepExecutor: the statements that start and cancel workflows. If that
-//     changed, a discarded run would cancel its children, or before 1.6 a workflow would run twice.
+//     changed, an aborted run would cancel its children, or before 1.6 a workflow would run twice.
 //   - LooksUpCall, SeeTimer, LooksUpResult, PolledWorkflow, RecordQuarantine: the statements that
 //     read a checkpoint or poll for a result, the timer of a wait, the stored form of an error, and
 //     names of functions. If that changed, a step that was inserted before a wait would run, and a
@@ -37,7 +37,7 @@
 //   - SkipPartition: a poll going on in silence when a partition is locked. If that changed, a full
 //     partitioned queue would fill the log with errors.
 //   - CalledBySDK, LooksUpTransaction, OnWorkflowGoroutine, FunctionOf: names of functions on the
-//     stack. If that changed, an error in dbos.Tx could discard its run, an outage could fail a
+//     stack. If that changed, an error in dbos.Tx could abort its run, an outage could fail a
 //     transaction, a step without a checkpoint would hold up a drain, or the test kit would report
 //     a panic.
 //   - InStep: the name of the function that runs a step. If that changed, a write that a step makes
@@ -51,7 +51,7 @@
 //   - DroppedClaim: the text of one warning, before 1.6. If that changed, a claim that the SDK
 //     dropped would wait up to 40 s.
 //   - LookInside, Find, IsCancelled, EndingToken: unexported fields of the runs, and the type of a
-//     run's context. If that changed, NewContext would refuse to start, or a discarded run's
+//     run's context. If that changed, NewContext would refuse to start, or an aborted run's
 //     outcome could be recorded.
 //   - AutoUpgrades, PrecedesAutoUpgrade: an unexported field, and one log message. If that changed,
 //     dbos.WithAutoUpgrade would be accepted, or refused too late.

@@ -2,12 +2,12 @@
 -- may have lost commits. It can only have lost the latest ones, so whatever preceded a commit that is still
 -- there is there too.
 
--- check_runs returns those of the workflows p_running whose runs must be discarded, because the executor lacks the
+-- check_runs returns those of the workflows p_running whose runs must be aborted, because the executor lacks the
 -- claim, or because one of the p_counts checkpoints that end with the steps p_lasts is missing. So must the parent of
 -- a claim that has no run any more, because the child's handle may hold an outcome that is gone, and a run whose
 -- history has been replaced p_continued times, if the server has an earlier one.
 --
--- The worker itself puts back the claims of discarded runs, and those of p_discarded. This function puts back two
+-- The worker itself puts back the claims of aborted runs, and those of p_discarded. This function puts back two
 -- kinds:
 --
 --   - p_cut_off had a statement under way whose connection broke without a word from the server, so they may have

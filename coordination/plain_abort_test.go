@@ -84,21 +84,21 @@ var lateWrites = map[string]func(ctx context.Context, a *plainApp, pause func())
 	},
 }
 
-func TestDiscard_NoWriteOfAParallelStepCommitsAfterwards(t *testing.T) {
+func TestAbort_NoWriteOfAParallelStepCommitsAfterwards(t *testing.T) {
 	t.Parallel()
 	for name, write := range lateWrites {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			d := fixture.Copy(t)
 			a := openPlain(t, sdkConfig(d), coordination.WithTiming(patient()))
-			discardBeside(t, a, func(ctx context.Context, pause func()) error { return write(ctx, a, pause) })
+			abortBeside(t, a, func(ctx context.Context, pause func()) error { return write(ctx, a, pause) })
 			require.Equal(t, "0", harness.Watch(t, d).Text(t, countOrders, "late"))
 			require.Zero(t, a.exit.Load())
 		})
 	}
 }
 
-func TestDiscard_AStatementThatWaitsForALockDoesNotCommitAfterwards(t *testing.T) {
+func TestAbort_AStatementThatWaitsForALockDoesNotCommitAfterwards(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	a, o := openPlain(t, sdkConfig(d), coordination.WithTiming(patient())), harness.Watch(t, d)
@@ -129,7 +129,7 @@ func TestDiscard_AStatementThatWaitsForALockDoesNotCommitAfterwards(t *testing.T
 	require.Equal(t, "0", o.Text(t, countOrders, "late"))
 }
 
-func TestDiscard_TheRunsOwnCleanUpHasNoEffect(t *testing.T) {
+func TestAbort_TheRunsOwnCleanUpHasNoEffect(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	a, p := openPlain(t, sdkConfig(d)), newProvider(t)
@@ -186,7 +186,7 @@ func (a *plainApp) tree(levels int, open <-chan struct{}, middle func(ctx dbos.C
 }
 
 // The SDK cancels the levels of a tree in no particular order, and only some orders show a fault, so there are two deep trees.
-func TestDiscard_NoCancellationReachesADescendant(t *testing.T) {
+func TestAbort_NoCancellationReachesADescendant(t *testing.T) {
 	t.Parallel()
 	for _, levels := range []int{1, 3, 12} {
 		t.Run(fmt.Sprint(levels, "Levels"), func(t *testing.T) {
@@ -204,7 +204,7 @@ func TestDiscard_NoCancellationReachesADescendant(t *testing.T) {
 	}
 }
 
-func TestDiscard_AHealthyParentStillCancelsItsDescendants(t *testing.T) {
+func TestAbort_AHealthyParentStillCancelsItsDescendants(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	a, o := openPlain(t, sdkConfig(d)), harness.Watch(t, d)
@@ -214,7 +214,7 @@ func TestDiscard_AHealthyParentStillCancelsItsDescendants(t *testing.T) {
 	o.AwaitStatus(t, "CANCELLED", "0")
 }
 
-func TestDiscard_AChildThatOutlivesItsParentsRunRecordsItsOutcome(t *testing.T) {
+func TestAbort_AChildThatOutlivesItsParentsRunRecordsItsOutcome(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	a, open := openPlain(t, sdkConfig(d)), make(chan struct{})
@@ -244,7 +244,7 @@ func outlastStrayCheck(t *testing.T, a *plainApp, o *harness.Observer) {
 	o.Await(t, "parked", `select kind from workflow_coordination.set_aside where workflow_id = 'stray'`)
 }
 
-func TestDiscard_ARunThatWaitsForItsOwnStepEndsNoProcess(t *testing.T) {
+func TestAbort_ARunThatWaitsForItsOwnStepEndsNoProcess(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	a, open := openPlain(t, sdkConfig(d), coordination.WithTiming(patient())), make(chan struct{})
@@ -255,14 +255,14 @@ func TestDiscard_ARunThatWaitsForItsOwnStepEndsNoProcess(t *testing.T) {
 		return "charged", errors.Join(a.cutStep(ctx), (<-slow).Err)
 	}
 	handle := a.launch(t, order).start(t, order, "one")
-	harness.Await(t, "the run is discarded", func() bool { return a.log.count(event.Workflow, event.Infrastructure) == 1 })
+	harness.Await(t, "the run is aborted", func() bool { return a.log.count(event.Workflow, event.Infrastructure) == 1 })
 	outlastStrayCheck(t, a, harness.Watch(t, d))
 	close(open)
 	require.Equal(t, "charged", resultOf(t, handle))
 	require.NotContains(t, a.log.text(), `"operation":"`+string(event.Watchdog))
 }
 
-func TestDiscard_ALaterRunIsNotTakenForOneThatWasCancelled(t *testing.T) {
+func TestAbort_ALaterRunIsNotTakenForOneThatWasCancelled(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	a, o, open := openPlain(t, sdkConfig(d), coordination.WithTiming(patient())), harness.Watch(t, d), make(chan struct{})
@@ -289,7 +289,7 @@ func TestDiscard_ALaterRunIsNotTakenForOneThatWasCancelled(t *testing.T) {
 	require.NotContains(t, a.log.text(), `"operation":"`+string(event.Watchdog))
 }
 
-func TestDiscard_ARunThatIgnoresItsErrorsIsReplacedAndEndsNoProcess(t *testing.T) {
+func TestAbort_ARunThatIgnoresItsErrorsIsReplacedAndEndsNoProcess(t *testing.T) {
 	t.Parallel()
 	inParallel := func(a *plainApp, ctx dbos.Context) error {
 		done, _ := dbos.Go(ctx, func(ctx context.Context) (string, error) {
@@ -337,7 +337,7 @@ func TestDiscard_ARunThatIgnoresItsErrorsIsReplacedAndEndsNoProcess(t *testing.T
 	}
 }
 
-func TestDiscard_TheHandleOfARunThatGivesUpLateGetsTheResult(t *testing.T) {
+func TestAbort_TheHandleOfARunThatGivesUpLateGetsTheResult(t *testing.T) {
 	t.Parallel()
 	a := openPlain(t, sdkConfig(fixture.Copy(t)), coordination.WithTiming(patient()))
 	order := func(ctx dbos.Context, _ string) (string, error) {
@@ -352,7 +352,7 @@ func TestDiscard_TheHandleOfARunThatGivesUpLateGetsTheResult(t *testing.T) {
 	require.Equal(t, "charged", resultOf(t, a.launch(t, order).start(t, order, "one")))
 }
 
-func TestDiscard_ARunThatGivesUpBesideTheNextOneDoesNotDisturbIt(t *testing.T) {
+func TestAbort_ARunThatGivesUpBesideTheNextOneDoesNotDisturbIt(t *testing.T) {
 	t.Parallel()
 	d := fixture.Copy(t)
 	a, o, open := openPlain(t, sdkConfig(d), coordination.WithTiming(patient())), harness.Watch(t, d), make(chan struct{})
@@ -373,7 +373,7 @@ func TestDiscard_ARunThatGivesUpBesideTheNextOneDoesNotDisturbIt(t *testing.T) {
 	require.Equal(t, 1, a.runs("work"))
 }
 
-func TestDiscard_NoRunGoesOnPollingForItsWorkflow(t *testing.T) {
+func TestAbort_NoRunGoesOnPollingForItsWorkflow(t *testing.T) {
 	t.Parallel()
 	const workflows = 20
 	d := fixture.Copy(t)
@@ -421,7 +421,7 @@ func TestDiscard_NoRunGoesOnPollingForItsWorkflow(t *testing.T) {
 	}
 }
 
-func TestDiscard_AFaultElsewhereRepeatsAStepAtMostOnce(t *testing.T) {
+func TestAbort_AFaultElsewhereRepeatsAStepAtMostOnce(t *testing.T) {
 	t.Parallel()
 	const cut = `select pg_terminate_backend(pg_backend_pid()), pg_sleep(60)`
 	d := fixture.Copy(t)
@@ -438,7 +438,7 @@ func TestDiscard_AFaultElsewhereRepeatsAStepAtMostOnce(t *testing.T) {
 	require.Equal(t, 2, a.runs("charge"))
 }
 
-func TestDiscard_AStepsOwnFaultsCountWhateverItsContext(t *testing.T) {
+func TestAbort_AStepsOwnFaultsCountWhateverItsContext(t *testing.T) {
 	t.Parallel()
 	a := openPlain(t, sdkConfig(fixture.Copy(t)))
 	order := a.saga(func(ctx dbos.Context) error {

@@ -13,7 +13,7 @@ import (
 	"github.com/kesita/platform/coordination/timing"
 )
 
-// pendingReturn is the state of a discarded run whose function was still running.
+// pendingReturn is the state of an aborted run whose function was still running.
 type pendingReturn struct {
 	// listing is the SDK's record of the run, which lasts until the function has returned.
 	listing undocumented.Listed
@@ -43,8 +43,8 @@ type requeuePause struct {
 	at    time.Time
 }
 
-// discard gives up a run because of a platform fault. own may be nil.
-func (r *Runs) discard(ctx context.Context, own *run, cause error) {
+// abort gives up a run because of a platform fault. own may be nil.
+func (r *Runs) abort(ctx context.Context, own *run, cause error) {
 	if own == nil || own.fence.Ended() {
 		return
 	}
@@ -64,7 +64,7 @@ func (r *Runs) onFenceEnded(own *run) {
 	}
 }
 
-// watchForReturn starts to wait for the end of a discarded run. The SDK stops referring to a run's context
+// watchForReturn starts to wait for the end of an aborted run. The SDK stops referring to a run's context
 // before it records the outcome, so the anchor is kept alive until then.
 func (r *Runs) watchForReturn(own *run, listing undocumented.Listed, anchor *byte) {
 	d := &pendingReturn{listing: listing, done: make(chan struct{})}
@@ -79,7 +79,7 @@ func (r *Runs) watchForReturn(own *run, listing undocumented.Listed, anchor *byt
 	}()
 }
 
-// requeueAfterReturn returns the workflow of a discarded run to its queue when the run has ended. If that fails,
+// requeueAfterReturn returns the workflow of an aborted run to its queue when the run has ended. If that fails,
 // recovery.Claims does it later. After a shutdown the run's record stays, because a run that ignores
 // the shutdown must still not record its outcome.
 func (r *Runs) requeueAfterReturn(own *run) {
@@ -147,7 +147,7 @@ func (r *Runs) forgetPendingReturn(own *run) {
 }
 
 // nextPause returns how long a workflow waits before it is requeued. The pause doubles while the
-// workflow keeps being discarded, so that a lasting fault does not use up its claims at once.
+// workflow keeps being aborted, so that a lasting fault does not use up its claims at once.
 func (r *Runs) nextPause(workflowID string) time.Duration {
 	t := r.config.Timing
 	r.mu.Lock()
