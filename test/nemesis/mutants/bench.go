@@ -4,15 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 )
 
-// bench has one test binary a package. The binaries read their .sql files when they start, so that a mutant that changes
+// bench has one test binary a package. The binaries read a mutant's .sql files while they run, so that a mutant that changes
 // only SQL or Terraform needs no compiler.
 type bench struct {
 	root, dir string
@@ -111,48 +109,4 @@ func (b bench) test(ctx context.Context, pkg, binary, tests, changed string) (ou
 	command.Env = append(os.Environ(), filesVariable+"="+changed, "HARNESS_PATIENCE=45s") // a test that is to fail need not wait for long
 	text, err := command.CombinedOutput()
 	return string(text), err
-}
-
-// readSQL writes Go files that read their .sql files instead of embedding them. It returns what they replace.
-func (b bench) readSQL() (replace map[string]string, err error) {
-	embedded := regexp.MustCompile(`(?m)^//go:embed ([\w./]+\.sql)\nvar (\w+) (\S+)$`)
-	replace = map[string]string{}
-	err = filepath.WalkDir(b.root, func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
-			return err
-		}
-		text, err := os.ReadFile(path)
-		if err != nil || !embedded.Match(text) {
-			return err
-		}
-		name, err := filepath.Rel(b.root, path)
-		if err != nil {
-			return err
-		}
-		folder := filepath.Dir(name)
-		added := fmt.Sprintf(`package %s
-
-import "os"
-
-func mutantSQL(path string) string {
-	text, err := os.ReadFile(os.Getenv(%q) + "/" + path)
-	if err != nil {
-		text, err = os.ReadFile(%q + "/" + path)
-	}
-	if err != nil {
-		panic(err)
-	}
-	return string(text)
-}
-`, regexp.MustCompile(`(?m)^package (\w+)`).FindSubmatch(text)[1], filesVariable, b.root)
-		changed := embedded.ReplaceAllString(string(text), fmt.Sprintf(`var $2 = $3(mutantSQL("%s/$1"))`, folder))
-		for file, content := range map[string]string{name: changed, filepath.Join(folder, "mutant_sql.go"): added} {
-			replace[filepath.Join(b.root, file)] = filepath.Join(b.dir, file)
-			if err := write(filepath.Join(b.dir, file), content); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	return replace, err
 }

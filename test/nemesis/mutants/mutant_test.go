@@ -36,3 +36,24 @@ func TestEachMutantAppliesAndItsTestIsThere(t *testing.T) {
 		}
 	}
 }
+
+func TestEachMutantOfSQLReachesThePackageThatEmbedsIt(t *testing.T) {
+	t.Chdir("../../..")
+	all, err := load("test/nemesis/mutants", nil)
+	require.NoError(t, err)
+	b, err := newBench(t.TempDir())
+	require.NoError(t, err)
+	for _, mutants := range all {
+		for _, m := range mutants {
+			for _, file := range m.files {
+				if m.compiled() || isTerraform(file) {
+					continue
+				}
+				pkg := strings.TrimSuffix(filepath.Dir(file), "/sql")
+				if b.readers[filepath.Join(b.root, pkg, readerName)] == "" {
+					t.Errorf("%s would change nothing: readSQL does not recognise how %s loads its SQL", m.path, pkg)
+				}
+			}
+		}
+	}
+}
