@@ -137,7 +137,7 @@ func (u undone) WriteText(out io.Writer) {
 	o.item(u.ClearedVersion != "", "give the unfinished workflows of the build %.12s to the next binary that starts (--keep-version prevents this)", u.ClearedVersion)
 	o.item(len(u.PausedQueues) > 0, "end the pause of these queues: %s", some(u.PausedQueues))
 	o.item(len(u.Unguarded) > 0, "remove the guard from these tables: %s", some(u.Unguarded))
-	o.item(true, "remove the probes, the triggers on the journal, and the schema workflow_coordination with its history of takeovers")
+	o.item(true, "remove the canaries, the triggers on the journal, and the schema workflow_coordination with its history of takeovers")
 	if len(u.Quarantined) > 0 {
 		o.paragraph("These workflows were quarantined, and stay stopped because they may crash the application: %s.", some(u.Quarantined))
 		o.line("dbos.ResumeWorkflow continues one from its last checkpoint.")

@@ -1,9 +1,9 @@
 // Package undocumented holds every place where Kesita relies on behaviour of the DBOS SDK or of pgx
 // that they do not promise.
 //
-// Each function has a contract test in this package, which `make newest` also runs against the
-// newest SDK. Nothing outside this package may match the SDK's statements, log messages or function
-// names.
+// Some functions have contract tests in this package, and the others are tested through their
+// callers. `make newest` runs both against the newest SDK. Nothing outside this package may match
+// the SDK's statements, log messages or function names.
 //
 // # What the functions rely on
 //
@@ -16,21 +16,24 @@
 //   - Classify, PolledQueue, IsOutcomeOf, Claimed, ClaimNothing, ReadIntervalAs: the statements
 //     that read and poll queues. If that changed, the queue monitor would end healthy workers, work
 //     would wait for the polling interval, or a worker could exceed its limit.
+//   - ClaimAtMost, ListPartitionsAs: the statements that claim workflows and list partitions. If
+//     that changed, one poll could claim a whole backlog, or visit every blocked partition.
 //   - UseOf, StepOf, RecordsCall, EndedWorkflow: the statements on checkpoints and outcomes. If
 //     that changed, an outage could become a step's result, a lost checkpoint could go unnoticed,
 //     and step metrics would be missing; the fence would still hold.
 //   - Refuse, Restrict, ListsAllQueues: every durable call reading a checkpoint first, and an
 //     outcome that finds no row being awaited. If that changed, a run could not be aborted, and
-//     processes would run each other's probes.
+//     processes would run each other's canaries.
 //   - Started, Cancelled, KeepExecutor: the statements that start and cancel workflows. If that
 //     changed, an aborted run would cancel its children, or before 1.6 a workflow would run twice.
-//   - LooksUpCall, SeeTimer, LooksUpResult, PolledWorkflow, RecordQuarantine: the statements that
-//     read a checkpoint or poll for a result, the timer of a wait, the stored form of an error, and
-//     names of functions. If that changed, a step that was inserted before a wait would run, and a
-//     handle that had timed out or met a quarantine would park its workflow.
-//   - CurrentPurpose, BeginsStep: names of functions, the goroutines that call them, when a wait
-//     writes its checkpoint, and the deadline with which a handle polls. If that changed, waiting
-//     workflows would lose attempts, or a draining worker would begin further steps.
+//   - LooksUpCall, SeeTimer, LooksUpResult, PolledWorkflow, Quarantine, RecordQuarantine,
+//     HandleTimeout: the statements that read a checkpoint or poll for a result, the timer of a
+//     wait, the stored form of an error, and names of functions. If that changed, a step that was
+//     inserted before a wait would run, and a handle that had timed out or met a quarantine would
+//     park its workflow.
+//   - CurrentPurpose, CurrentLookup, BeginsStep: names of functions, the goroutines that call them,
+//     when a wait writes its checkpoint, and the deadline with which a handle polls. If that
+//     changed, waiting workflows would lose attempts, or a draining worker would begin further steps.
 //   - CurrentRunnerCall, LoadsSchedules: names of functions, and one goroutine for each queue. If
 //     that changed, work would wait for the polling interval, and workers of an earlier version
 //     would fire schedules.

@@ -3,16 +3,10 @@ package index
 import (
 	"context"
 	"crypto/sha256"
-	_ "embed" // the queries
 	"strings"
 
 	"github.com/jackc/pgx/v5"
-
-	"github.com/kesita/platform/coordination/sqlfile"
 )
-
-//go:embed purge.sql
-var purges sqlfile.Queries
 
 // PurgedURI stands for the name of a purged document in the jobs that listed it.
 const PurgedURI = "(purged)"

@@ -1,10 +1,24 @@
 package index
 
 import (
-	_ "embed" // the queries
+	"embed"
 
 	"github.com/kesita/platform/coordination/sqlfile"
+	"github.com/kesita/platform/internal/embedded"
 )
 
-//go:embed queries.sql
-var queries sqlfile.Queries
+//go:embed *.sql
+var sqlFiles embed.FS
+
+func sqlText(name string) string { return embedded.Text(sqlFiles, name) }
+
+// queryFile is the name of a file with named queries.
+type queryFile string
+
+const (
+	queries queryFile = "queries.sql"
+	purges  queryFile = "purge.sql"
+)
+
+// Get returns the query with this name.
+func (f queryFile) Get(name string) string { return sqlfile.Queries(sqlText(string(f))).Get(name) }
