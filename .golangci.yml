@@ -3,7 +3,7 @@
 version: "2"
 
 run:
-  timeout: 15m
+  timeout: 45m # CI gives it only the processor time that the tests leave
   build-tags: [integration, infrastructure, nightly] # all tests; see CONTRIBUTING.md
   go: "1.26" # the language of go.mod. Its toolchain, the default, cannot be linted by a linter that an older Go has built.
 

@@ -162,6 +162,9 @@ documents:
 
 # Further stages of make ci
 
+# The compiler and the linters are quicker when they collect their garbage less often.
+style compiled: export GOGC = 300
+
 .PHONY: style
 style:
 	$(TOOL) golangci-lint run --allow-parallel-runners ./...

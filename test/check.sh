@@ -19,19 +19,20 @@ stages() {
 		if [[ $target =~ ^(kubernetes|pipeline|autoscaling)$ && -n ${CHECK_KUBECONFIG:-} ]]; then
 			variables=("KUBECONFIG=$CHECK_KUBECONFIG" "LOAD=${CHECK_LOAD:-}")
 		fi
-		make --no-print-directory "$target" "${variables[@]}" || result=', FAILED'
+		nice -n "${priority:-0}" make --no-print-directory "$target" "${variables[@]}" || result=', FAILED'
 		printf '%s %3dm%02ds  %s\n' "$began" $(((SECONDS - start) / 60)) $(((SECONDS - start) % 60)) "$target$result" >>"$durations"
 	done
 }
 
 # together runs each of its arguments, which is a list of targets, beside the others.
 together() {
-	local list
+	local list running=()
 	for list; do
 		# shellcheck disable=SC2086 # the list is split into its targets
 		stages $list &
+		running+=($!)
 	done
-	wait
+	wait "${running[@]}"
 }
 
 trap 'kill $(jobs -p) 2>/dev/null; exit 130' INT TERM
@@ -47,13 +48,15 @@ remaining_tests() {
 ci() {
 	stages test # first, to show that it needs nothing of what is installed next
 	install ci
-	stages style vulnerabilities
+	stages compiled # otherwise stages that run side by side would each compile the packages that they share
 	remaining_tests
-	# The failure tests hold real workers to deadlines, so they are compiled here, before they begin. "compat" mostly waits.
-	together compat 'compiled modules'
+	# These have no deadlines, and use the processor time that the following stages leave while they wait for workers.
+	priority=10 stages style vulnerabilities modules &
+	stages compat
 	# The failure tests start dozens of workers at once, and those of "processes" compile programs. Together they would starve each other.
 	ADOPTED=false together failures nemesis
 	together processes early
+	wait
 	# Alone, because its workers have half a second to connect through TLS and PgBouncer, which a busy machine does not allow.
 	ADOPTED=true stages nemesis
 }

@@ -27,7 +27,7 @@ library='./coordination ./coordination/workflow/... ./worker/migrate ./worker/ap
 commands="./cmd/kesita/command ./worker/operator/... ./cmd/kesita/release ./infra/verify $tooling"
 samples='./worker/product/... ./worker/corpus/... ./worker/document/... ./cmd/provider/... ./test/scenario ./test/scenario/evidence'
 documents='./test/documents ./test/documents/policy ./test/documents/alerts ./test/nemesis/mutants'
-processes='./test/failure/sdk ./test/documents/runbooks ./worker/dev ./test/newcomer ./test/failure/differential'
+processes='./test/newcomer ./test/documents/runbooks ./test/failure/differential ./test/failure/sdk ./worker/dev'
 terraform='./test/deployment/terraform ./test/deployment/azure/terraform ./test/deployment/release'
 
 # "slow" runs these tests of core, library, commands and samples. They cannot have the tag nightly, because quick tests need their files.
@@ -45,7 +45,7 @@ others)
 	run $ci -p 2 -timeout 20m $(without ./... "$named")
 	;;
 
-modules) niceness=19 run $ci -parallel 2 -timeout 20m ./test/deployment/terraform ;;
+modules) run $ci -parallel 2 -timeout 45m ./test/deployment/terraform ;;
 compat) run $ci -p 4 -parallel 4 -timeout 30m ./test/compat/... ;; # these mostly wait for workers
 failures) run $ci -timeout 30m ./test/failure ;;
 processes) run $ci -p 2 -timeout 30m $processes ;;
@@ -76,7 +76,7 @@ race)
 	;;
 demos) run $all -p 2 -timeout 30m ./test/scenario/{usage,containers} ;;
 attacks) run $all -timeout 20m ./test/nemesis ;;
-conformance) run $all -run ThroughNewContext -timeout 40m ./test/failure/sdk ;;
+conformance) run $all -run 'ThroughNewContext|ChaosTests' -timeout 40m ./test/failure/sdk ;;
 differential) SEEDS="${SEEDS:-1-24}" run $ci -parallel 2 -run NoWorse -timeout 2h ./test/failure/differential ;; # a seed runs four workers
 analysis) niceness=19 run $all -p 2 -timeout 20m ./test/nemesis/model ./test/documents/operations ;;
 llama)

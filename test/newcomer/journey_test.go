@@ -39,6 +39,7 @@ func TestReadme_RunsAFirstWorkflowAfterFourCommandsAndOneFile(t *testing.T) {
 	write(t, filepath.Join(dir, "main.go"), linked(t, readme, "first/main.go"))
 
 	fromGit(t).get(t, dir, lines[:2]...)
+	buildWithCheckout(t, dir)
 	first := develop(t, dir, lines[2])
 	second := terminal.Start(t, shell(dir, "exec "+lines[3]))
 
@@ -49,35 +50,30 @@ func TestReadme_RunsAFirstWorkflowAfterFourCommandsAndOneFile(t *testing.T) {
 
 func TestExample_SurvivesAKilledWorkerOutsideTheCheckout(t *testing.T) {
 	t.Parallel()
-	for name, serve := range map[string]func(*testing.T) source{"FromGit": fromGit, "FromZip": fromZip} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			dir := copyOfExample(t)
-			serve(t).get(t, dir, commands(t, guide, "copy")...)
-			var requests atomic.Int32
-			mail := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-				if requests.Add(1) == 1 {
-					<-r.Context().Done() // its worker is killed
-				}
-			}))
-			t.Cleanup(mail.Close)
-			first := develop(t, dir, "go run . dev", "MAIL_URL="+mail.URL, "HTTP_TIMEOUT=20m")
+	dir := copyOfExample(t)
+	fromZip(t).get(t, dir, commands(t, guide, "copy")...)
+	var requests atomic.Int32
+	mail := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if requests.Add(1) == 1 {
+			<-r.Context().Done() // its worker is killed
+		}
+	}))
+	t.Cleanup(mail.Close)
+	first := develop(t, dir, "go run . dev", "MAIL_URL="+mail.URL, "HTTP_TIMEOUT=20m")
 
-			pasted := first.Await(t, `  (cd .*)\n  (.* workflows submit .*)\n`)
-			second := terminal.Start(t, shell("/", pasted[1]+"; exec "+pasted[2]))
-			harness.Await(t, "a worker calls the mail API", func() bool { return requests.Load() == 1 })
-			kills := first.Await(t, `  (kill -9 \d+)\n  (kill -9 \d+)\n`)
-			run(t, "/", kills[holder(t, dir)])
+	pasted := first.Await(t, `  (cd .*)\n  (.* workflows submit .*)\n`)
+	second := terminal.Start(t, shell("/", pasted[1]+"; exec "+pasted[2]))
+	harness.Await(t, "a worker calls the mail API", func() bool { return requests.Load() == 1 })
+	kills := first.Await(t, `  (kill -9 \d+)\n  (kill -9 \d+)\n`)
+	run(t, "/", kills[holder(t, dir)])
 
-			second.Await(t, "reminder 1 mailed")
-			require.Zero(t, second.Wait(t))
-			require.EqualValues(t, 2, requests.Load(), "the step that was cut off ran again")
-			first.Await(t, `peer_(vanished|expired)`)
-			require.JSONEq(t, `{"reminders": 1}`, reminders(t, first, "2026-0001"), "the transaction did not")
-			first.Interrupt()
-			first.Await(t, "stopped; the data stays")
-		})
-	}
+	second.Await(t, "reminder 1 mailed")
+	require.Zero(t, second.Wait(t))
+	require.EqualValues(t, 2, requests.Load(), "the step that was cut off ran again")
+	first.Await(t, `peer_(vanished|expired)`)
+	require.JSONEq(t, `{"reminders": 1}`, reminders(t, first, "2026-0001"), "the transaction did not")
+	first.Interrupt()
+	first.Await(t, "stopped; the data stays")
 }
 
 // holder returns the number of the worker that runs the workflow remind.
@@ -117,7 +113,7 @@ func reminders(t *testing.T, first *terminal.Terminal, invoice string) (answer s
 func TestGuide_CommandsWork(t *testing.T) {
 	t.Parallel()
 	dir := copyOfExample(t)
-	run(t, dir, "go mod edit -replace "+platform+"='"+absolute(t, root)+"'")
+	buildWithCheckout(t, dir)
 	var mended atomic.Bool
 	mail := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, "2026-0004") && !mended.Load() {

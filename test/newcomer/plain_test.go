@@ -29,6 +29,7 @@ func TestReadme_AnOrdinaryDBOSApplicationSurvivesAKilledProcess(t *testing.T) {
 	defer func() { _ = conn.Close(t.Context()) }()
 
 	fromGit(t).get(t, dir, lines[:3]...)
+	buildWithCheckout(t, dir)
 	_, err = conn.Exec(t.Context(), strings.Split(lines[3], "'")[1]) // not every PostgreSQL that the tests fetch has psql
 	require.NoError(t, err)
 	require.Contains(t, run(t, dir, lines[4], "DATABASE_URL="+url), "create the schema workflow_coordination")

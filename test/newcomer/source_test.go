@@ -130,6 +130,13 @@ func (s source) get(t *testing.T, dir string, commands ...string) {
 	run(t, dir, "go mod edit -replace "+platform+"=./.fetched && ln -s '"+fetched+"' .fetched")
 }
 
+// buildWithCheckout points the module in dir at the working tree, which is compiled already. Each fetched copy would be compiled again,
+// so only one test shows that the fetched files are enough to build with.
+func buildWithCheckout(t *testing.T, dir string) {
+	t.Helper()
+	run(t, dir, "go mod edit -replace "+platform+"='"+absolute(t, root)+"'")
+}
+
 func copyOfExample(t *testing.T) string {
 	t.Helper()
 	return copyTracked(t, example)

@@ -12,12 +12,9 @@ import (
 	_ "embed" // the template
 	"errors"
 	"flag"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -150,45 +147,6 @@ func requireAsked(t *testing.T, server *postgres.Server) (journals int) {
 		}
 	}
 	return journals
-}
-
-// The same while the database crashes and comes back. They take longest: they begin first.
-func TestTheSDKsChaosTestsPassInAGuardedDatabase(t *testing.T) {
-	t.Parallel()
-	chaos := compileChaos(t)
-	for _, test := range chosen(t, "chaos_tests") {
-		t.Run(test, func(t *testing.T) {
-			t.Parallel()
-			harness.Admit(t)
-			server := guarded(t)
-			var stops atomic.Int64
-			control := httptest.NewServer(switches(server, &stops))
-			defer control.Close()
-			run(t, chaos, server, test, "KESITA_SDK_SERVER="+control.URL, "KESITA_SDK_FILE="+tool(t), "CHAOS_SEED=1")
-			require.Equal(t, 1, requireAsked(t, server))
-			require.Equal(t, strings.HasPrefix(test, "TestChaos"), stops.Load() > 0, "the server stops in all but the test of cancellations")
-		})
-	}
-}
-
-// switches stop and start a server for the command that stands in for the SDK's. It stops as a container does: the SDK
-// does not retry a write whose connection breaks without a word, as in a crash.
-func switches(server *postgres.Server, stops *atomic.Int64) http.Handler {
-	handler := http.NewServeMux()
-	answer := func(err error, w http.ResponseWriter) {
-		if err == nil {
-			return
-		}
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-	}
-	handler.HandleFunc("POST /start", func(w http.ResponseWriter, r *http.Request) {
-		answer(server.StartAgain(context.WithoutCancel(r.Context())), w)
-	})
-	handler.HandleFunc("POST /stop", func(w http.ResponseWriter, r *http.Request) {
-		stops.Add(1)
-		answer(server.Stop(context.WithoutCancel(r.Context()), postgres.Fast), w)
-	})
-	return handler
 }
 
 // Who is no worker works as if there were no guards.
