@@ -81,7 +81,9 @@ func (s *site) prometheusURL(t *testing.T) string {
 // It returns when Prometheus has scraped every worker and the console, and has evaluated every rule.
 func (s *site) startMonitoring(t *testing.T) {
 	workers, console := s.scrapeTargets(t, "worker"), s.scrapeTargets(t, "console")
-	s.create(t, s.namespace, "monitoring.yaml", map[string]any{"RecorderURL": s.url("recorder"), "Workers": workers, "Console": console})
+	s.create(t, s.namespace, "monitoring.yaml", map[string]any{
+		"RecorderURL": s.url("recorder"), "Workers": workers, "Console": console, "NodeSelector": s.nodeSelector,
+	})
 	s.awaitFixtures(t)
 	type target struct{ Health string }
 	scenario.Await(t, "Prometheus scrapes every worker and the console", func() bool {

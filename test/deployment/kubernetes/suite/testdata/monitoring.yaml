@@ -21,7 +21,9 @@ apiVersion: v1
 kind: Pod
 metadata: {name: monitoring, labels: {fixture: monitoring}}
 spec:
-  {{template "pod" .}}
+  # It runs where the site's workers may. The fixtures' node is nearly full, and would reject a pod that names it instead of letting it wait.
+  nodeSelector: {{json .Values.NodeSelector}}
+  {{template "unplaced pod"}}
   containers:
     - name: prometheus
       {{template "container" .}}

@@ -3,6 +3,9 @@
 # hold the fixtures of six deployments and most of their workers. The database requests the most, because the workers' deadlines depend on it.
 {{define "pod"}}
   nodeName: {{.Home}}
+  {{template "unplaced pod"}}
+{{end}}
+{{define "unplaced pod"}}
   terminationGracePeriodSeconds: 1
   enableServiceLinks: false
   automountServiceAccountToken: false
