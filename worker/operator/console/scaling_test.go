@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/fixture"
 	"github.com/kesita/platform/test/harness/journaltest"
 	"github.com/kesita/platform/worker/operator/console"
@@ -108,11 +109,31 @@ func TestScaling_AnswersNoNumberThatItDoesNotKnow(t *testing.T) {
 	require.Contains(t, askAsScaler(t, options, "/metrics").Body.String(), `kesita_database_up{service="shop"} 0`)
 }
 
-// The checks of the overview read the moves of each waiting workflow.
-func TestScaling_DoesNotRunTheChecksOfTheOverview(t *testing.T) {
+func TestScaling_ReadsNoMoreBuffersWithTenTimesTheBacklog(t *testing.T) {
 	t.Parallel()
-	s := newScene(t)
-	s.add(inQueue("orders", "waiting"))
-	s.exec(`alter table workflow_coordination.takeover rename to unreadable`)
-	require.Equal(t, "{\"workers\":1}\n", askAsScaler(t, s.options(), "/scaling/shop").Body.String())
+	buffers := func(backlog int) (read int) {
+		s := newScene(t)
+		s.Console.Close()
+		s.exec(`alter table dbos.workflow_status set (autovacuum_enabled = false)`) // its reads would be counted
+		s.exec(`insert into dbos.workflow_status (workflow_uuid, status, name, queue_name, application_name, application_version)
+			select 'waits-' || n, 'ENQUEUED', 'shop.order', 'orders', $1, $2 from generate_series(1, $3::integer) n`,
+			fixture.Application, fixture.Version, backlog)
+		s.exec(`analyze dbos.workflow_status`)
+		s.exec(`select pg_stat_force_next_flush()`)
+		s.Exec(t, s.AdminURL, `select pg_stat_reset()`)
+
+		require.JSONEq(t, `{"workers": 1}`, askAsScaler(t, s.options(), "/scaling/shop").Body.String())
+		// A session reports what it has read when it ends.
+		harness.Watch(t, s.Database).Await(t, "0",
+			`select count(*) from pg_stat_activity where datname = current_database() and application_name = 'kesita-console'`)
+		harness.Await(t, "the reads are counted", func() bool {
+			require.NoError(t, s.owner.QueryRow(t.Context(), `select sum(heap_blks_hit + heap_blks_read + idx_blks_hit + idx_blks_read)::bigint
+				from pg_statio_user_tables where relname in ('workflow_status', 'takeover')`).Scan(&read))
+			return read > 0
+		})
+		return read
+	}
+	small, large := buffers(1000), buffers(10_000)
+	t.Logf("%d buffers, then %d", small, large)
+	require.LessOrEqual(t, large, small+20, "only the indexes may get deeper")
 }
