@@ -52,7 +52,9 @@ func compileThroughNewContext(t *testing.T) (program string, tests []sdkTest) {
 	workspace := []string{"GOWORK=" + filepath.Join(dir, "go.work")}
 	command(t, dir, workspace, "go", "work", "init", own, root)
 	program = filepath.Join(dir, "tests")
-	command(t, own, workspace, "go", "test", "-c", "-vet=off", "-ldflags=-s", "-o", program, "./dbos")
+	// Of the GOFLAGS of `make newest`, only the overlay that admits a new release applies: a workspace allows no -modfile.
+	overlay := regexp.MustCompile(`-overlay=[^']+`).FindAllString(os.Getenv("GOFLAGS"), 1)
+	command(t, own, workspace, "go", slices.Concat([]string{"test", "-c", "-vet=off", "-ldflags=-s", "-o", program}, overlay, []string{"./dbos"})...)
 	return program, tests
 }
 
