@@ -32,7 +32,7 @@ func (r *Runtime) checkRuns(ctx context.Context, tx pgx.Tx, change lease.Change)
 		return err
 	}
 	aborted := 0
-	for _, id := range slices.Concat(lost, runs.Aborted) {
+	for _, id := range slices.Concat(lost, runs.Discarded) {
 		if id != r.journal.ProbeQueue() && !r.fence.Latest(id).Ended() {
 			aborted++
 			r.endRun(id)

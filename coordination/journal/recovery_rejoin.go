@@ -13,7 +13,7 @@ import (
 // goes back to its queue after delay. See check_runs in sql/recovery_rejoin.sql.
 func (j *Journal) CheckRuns(ctx context.Context, tx Connection, runs runfence.Account, crashed bool, delay time.Duration) (lost []string, err error) {
 	err = tx.QueryRow(ctx, recoveryQueries.Get("check_runs"), j.executor, runs.Running, runs.LastSteps, runs.Checkpoints, runs.Continued,
-		runs.Aborted, runs.CutOff, crashed, delay.Milliseconds(), MaxAttempts, ClaimCeiling).Scan(&lost)
+		runs.Discarded, runs.CutOff, crashed, delay.Milliseconds(), MaxAttempts, ClaimCeiling).Scan(&lost)
 	if err != nil {
 		return nil, fmt.Errorf("check runs: %w", err)
 	}

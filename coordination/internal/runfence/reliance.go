@@ -74,9 +74,10 @@ type Account struct {
 	LastSteps, Checkpoints []int32
 	// Continued says for each entry how often the workflow's history has been replaced.
 	Continued []int64
-	// Aborted have been ended already, or must be, because a step that is in doubt has returned.
-	Aborted []string
-	// CutOff are those of Running and Aborted that may have brought the server down.
+	// Discarded have been ended already, or must be, because a step that is in doubt has returned.
+	// The name must stay, because Journal.CheckRuns makes it a part of the released API.
+	Discarded []string
+	// CutOff are those of Running and Discarded that may have brought the server down.
 	CutOff []string
 	// InDoubt counts the steps of Running that will be repeated when they have returned.
 	InDoubt int
@@ -130,7 +131,7 @@ func (a *Account) examine(r *Run, kept time.Time) {
 		a.CutOff = append(a.CutOff, r.WorkflowID)
 	}
 	if abort {
-		a.Aborted = append(a.Aborted, r.WorkflowID)
+		a.Discarded = append(a.Discarded, r.WorkflowID)
 		return
 	}
 	a.InDoubt += inDoubt
