@@ -4,13 +4,19 @@ import (
 	"embed"
 
 	"github.com/kesita/platform/coordination/sqlfile"
-	"github.com/kesita/platform/internal/embedded"
 )
 
 //go:embed *.sql
 var sqlFiles embed.FS
 
-func sqlText(name string) string { return embedded.Text(sqlFiles, name) }
+// sqlText panics if there is no such file, because that is a programming error.
+func sqlText(name string) string {
+	content, err := sqlFiles.ReadFile(name)
+	if err != nil {
+		panic(err)
+	}
+	return string(content)
+}
 
 // queryFile is the name of a file with named queries.
 type queryFile string
