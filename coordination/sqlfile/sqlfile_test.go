@@ -32,7 +32,7 @@ func TestAQueryGoesFromItsNameToTheNextOne(t *testing.T) {
 
 var (
 	embedded = regexp.MustCompile(`//go:embed (\S+)\nvar (\w+) sqlfile\.Queries`)
-	inFolder = regexp.MustCompile(`const (\w+) queryFile = "(\S+)"`)
+	inFolder = regexp.MustCompile(`(\w+) +queryFile = "(\S+)"`)
 	named    = regexp.MustCompile(`(?m)^-- name: (.+)$`)
 )
 
