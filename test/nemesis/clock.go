@@ -32,6 +32,10 @@ func obey(from io.Reader) {
 	os.Exit(1)
 }
 
+// longestClockDelay is how late a moved clock can make a dbos.Sleep end. The SDK records the end by one worker's clock, which may be two
+// minutes ahead. After a takeover it sets a timer by another's, which may be two minutes behind. Correcting the clock changes neither.
+const longestClockDelay = 4 * time.Minute
+
 // moveWorkersClock moves the wall clock of one worker by one or two minutes in either direction, and back.
 func (k *striker) moveWorkersClock(ctx context.Context, p strike, dice *rand.Rand) (int, error) {
 	seconds := 60 + dice.Int64N(60)

@@ -217,9 +217,13 @@ const restSQL = `select (select count(*) from dbos.workflow_status where status 
 // awaitRest returns whether the platform came to rest. It waits for as long as workflows get on: checkpoints and ends are finite,
 // claims that lead to neither are no progress.
 func (e *experiment) awaitRest(ctx context.Context, s *site) bool {
+	limit := e.o.Patience
+	if e.struck[clock] > 0 {
+		limit += longestClockDelay
+	}
 	var before int
 	moved, said := time.Now(), time.Now()
-	for ctx.Err() == nil && time.Since(moved) < e.o.Patience {
+	for ctx.Err() == nil && time.Since(moved) < limit {
 		var left, progress int
 		if err := s.pool.QueryRow(ctx, restSQL).Scan(&left, &progress); err == nil && left == 0 {
 			return true
