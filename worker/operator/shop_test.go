@@ -85,7 +85,9 @@ func withReopen(s *shop) {
 func (s *shop) work(t *testing.T, environ ...string) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
-	const launched = `select count(*) from workflow_coordination.queue_limit`
+	// A worker declares its queues, then its role, and only then does the SDK record its version.
+	const launched = `select count(*) from workflow_coordination.declaration d join workflow_coordination.executor e using (executor_id)
+		join workflow_coordination.known_versions() v on v.name = e.application_version where d.earlier is not null`
 	before, service, done := s.o.Text(t, launched), s.service, make(chan struct{})
 	go func() {
 		defer close(done)
