@@ -68,6 +68,7 @@ func TestCompare_KnowsOnlyWhetherTheCodeIsTheSame(t *testing.T) {
 		want                       closures.Change
 	}{
 		{"stripped", first, "$1", []string{"-ldflags=-s -w"}, closures.Unchanged},
+		{"with the pointer checks of -race", first, "$1", []string{"-gcflags=.=-d=checkptr"}, closures.Unchanged},
 		{"lines and comments added", first, "// a comment\n\nfmt.Fprint(os.Stderr, \"a line\", total)\n$1\n\n", nil, closures.Unchanged},
 		{"appended", second, "$1" + another, nil, closures.Unchanged},
 		{"sibling replaced", second, neighbours, nil, closures.Unchanged},

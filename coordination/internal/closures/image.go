@@ -77,8 +77,10 @@ func (im *image) body(entry uintptr) []byte {
 }
 
 // word returns the word at an address of the binary, which may be that of a variable. It returns 0 if there is none.
+// The pointer checks of -race would end the process when the address leads from the code to a variable.
 //
 //go:norace
+//go:nocheckptr
 func (im *image) word(address uintptr) uintptr {
 	if address%wordSize != 0 || address-im.codeEnd >= largest {
 		return 0
