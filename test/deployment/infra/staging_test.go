@@ -33,8 +33,9 @@ func TestStagingOnASubscription(t *testing.T) {
 		{"OneReplicaIsRefusedAtPlanTime", s.oneReplicaIsRefused},
 		{"ARevokedWorkerWritesNothingAndEnds", s.aRevokedWorkerEnds},
 		{"ARevisionRollsInUnderLoad", s.aRevisionRollsInUnderLoad},
-		{"TheDatabaseIsAwayForTenSeconds", s.theDatabaseIsAwayForTenSeconds},
+		// The outage whose alerts are counted comes first. Otherwise a check that runs once a minute could fail in both, and count as stalled.
 		{"TheDatabaseIsAwayForThreeMinutes", s.theDatabaseIsAwayForThreeMinutes},
+		{"TheDatabaseIsAwayForTenSeconds", s.theDatabaseIsAwayForTenSeconds},
 		{"OneIsKilledAndOneIsFrozen", s.oneIsKilledAndOneIsFrozen},
 	})
 }
