@@ -22,6 +22,8 @@ type image struct {
 	closures []function
 	// stepRunners has the entries of the SDK's functions that name a step.
 	stepRunners []uintptr
+	// stepCallers keeps the result of findStepCallers, which reads all the code.
+	stepCallers func() []string
 }
 
 type function struct {
@@ -59,6 +61,7 @@ var running = sync.OnceValue(func() *image { //nolint:gochecknoglobals // it fol
 		}
 	}
 	im.bytes = unsafe.Slice((*byte)(unsafe.Add(anchor, int(im.start-uintptr(anchor)))), end-im.start) //nolint:gosec // see codeAt
+	im.stepCallers = sync.OnceValue(im.findStepCallers)
 	return im
 })
 
@@ -90,8 +93,8 @@ func (im *image) word(address uintptr) uintptr {
 	return *(*uintptr)(unsafe.Add(unsafe.Pointer(&im.bytes[0]), address-im.start)) //nolint:gosec // a fault is recovered
 }
 
-// stepCallers returns the names of the functions outside the SDK that run steps.
-func (im *image) stepCallers() (names []string) {
+// findStepCallers returns the names of the functions outside the SDK that run steps.
+func (im *image) findStepCallers() (names []string) {
 	if len(im.stepRunners) == 0 {
 		return nil
 	}
