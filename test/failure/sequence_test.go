@@ -59,9 +59,13 @@ func TestTheRecoveryPageShowsWhatHappens(t *testing.T) {
 		share(t)
 		d := fixture.Copy(t)
 		o := harness.Watch(t, d)
-		f := &fleet{environ: environment(d), size: 2}
+		// With shorter deadlines a peer can take a busy machine for an outage, and a crash during an outage costs no attempt.
+		f := &fleet{environ: scaled(0.5).environment(d), size: 2}
 		f.awaitReady(t)
 		harness.Submit(t, d, "orders", "shop.crash", "a")
+		for deaths := range 4 {
+			harness.Await(t, "it killed another worker", func() bool { return f.living(t) > deaths })
+		}
 		harness.Await(t, "the workflow is quarantined", func() bool {
 			f.living(t)
 			return o.Status(t, "a") == "MAX_RECOVERY_ATTEMPTS_EXCEEDED"
