@@ -18,10 +18,10 @@ import (
 func TestAWorkflowThatAMovedClockDelaysIsNotLost(t *testing.T) {
 	t.Parallel()
 	o := small()
-	o.Patience = 3 * time.Second
+	o.Plain, o.Patience = 1, 10*time.Second
 	scenario{o, []string{checker.RuleAccepted}, func(ctx context.Context, k *striker) error {
 		k.count(clock, 1)
-		return submitDelayed(ctx, k, 5*o.Patience)
+		return submitDelayed(ctx, k, 3*o.Patience)
 	}}.run(t)
 }
 
@@ -35,8 +35,8 @@ func submitDelayed(ctx context.Context, k *striker, delay time.Duration) error {
 		return err
 	}
 	defer pool.Close()
-	const id = "steps/delayed"
-	request := workflow.Request{Queue: work, Workflow: "load.steps", ID: id, Input: task{ID: id, Steps: 1}}
+	const id = "plain-sleep/delayed"
+	request := workflow.Request{Queue: work, Workflow: "load.plain-sleep", ID: id, Input: task{ID: id, Steps: 1}}
 	position, ok := k.load.submit(ctx, client, pool, request, []any{id, 0, "", delay.Milliseconds(), 0, application})
 	if !ok {
 		return errors.New("the delayed workflow was not accepted")

@@ -83,7 +83,7 @@ func parse(args []string, out io.Writer) (options, error) {
 	flags.Var(&o.Strikes, "strikes", "numbers of the schedule's faults, separated by commas; default all")
 	flags.IntVar(&o.Disk, "disk", o.Disk, "MiB of the database's own file system (root only); 0 is none")
 	flags.DurationVar(&o.Slack, "slack", o.Slack, "what a busy machine may add to any deadline")
-	flags.DurationVar(&o.Patience, "patience", o.Patience, "how long nothing may move on the way to rest after the last fault; 4m more if a clock was moved")
+	flags.DurationVar(&o.Patience, "patience", o.Patience, "how long nothing may move on the way to rest after the last fault; 4m more for a dbos.Sleep if a clock was moved")
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}

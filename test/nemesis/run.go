@@ -205,28 +205,33 @@ func (e *experiment) settle(ctx context.Context, s *site, c crew) error {
 }
 
 // restSQL: how much is left until nothing waits that could run, nothing runs but probes, every quarantine is signalled and settled,
-// and whoever holds a lease is alive; and how much was done so far. A probe's name is the same in both schemas.
+// and whoever holds a lease is alive; how much was done so far; and whether a workflow that calls dbos.Sleep is unfinished.
+// A probe's name is the same in both schemas.
 const restSQL = `select (select count(*) from dbos.workflow_status where status in ('ENQUEUED', 'PENDING', 'DELAYED') and workflow_uuid not like 'kesita-probe-%'
 		and application_name <> '` + foreign + `')
 	+ (select count(*) from workflow_coordination.set_aside where kind = 'quarantined' and (signalled_at is null or settled_at is null))
 	+ (select count(*) from workflow_coordination.executor where state = 'active' and expires_at < clock_timestamp()),
 	(select count(*) from dbos.operation_outputs where workflow_uuid not like 'kesita-probe-%')
 	+ (select count(completed_at) from dbos.workflow_status where workflow_uuid not like 'kesita-probe-%')
-	+ (select count(settled_at) from workflow_coordination.set_aside)`
+	+ (select count(settled_at) from workflow_coordination.set_aside),
+	exists (select from dbos.workflow_status where status in ('ENQUEUED', 'PENDING', 'DELAYED') and name = 'load.plain-sleep'
+		and application_name <> '` + foreign + `')`
 
 // awaitRest returns whether the platform came to rest. It waits for as long as workflows get on: checkpoints and ends are finite,
 // claims that lead to neither are no progress.
 func (e *experiment) awaitRest(ctx context.Context, s *site) bool {
 	limit := e.o.Patience
-	if e.struck[clock] > 0 {
-		limit += longestClockDelay
-	}
 	var before int
+	var sleeping bool
 	moved, said := time.Now(), time.Now()
 	for ctx.Err() == nil && time.Since(moved) < limit {
 		var left, progress int
-		if err := s.pool.QueryRow(ctx, restSQL).Scan(&left, &progress); err == nil && left == 0 {
+		if err := s.pool.QueryRow(ctx, restSQL).Scan(&left, &progress, &sleeping); err == nil && left == 0 {
 			return true
+		}
+		limit = e.o.Patience
+		if sleeping && e.struck[clock] > 0 {
+			limit += longestClockDelay
 		}
 		if progress > before {
 			before, moved = progress, time.Now()
