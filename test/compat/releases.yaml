@@ -6,7 +6,10 @@
 # nightly:  slow checks that add little to those of a newer release. Only `make compat FORMATS=1`, a part of `make check`, runs them.
 # accepted: by check, differences that break no user, each with the reason. The key is the line that the check reports.
 
+- commit: d8c4b0559a6521d4687d166786a79040f72b9ebd
+
 - commit: 56eface97c5873ee90aa786ed8aee8ecc073a798
+  nightly: [output, rolling]
   accepted:
     terraform: &exampleRoots
       "examples/invoices/kubernetes: the module is gone": &copied
