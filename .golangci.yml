@@ -75,14 +75,14 @@ linters:
       rules:
         # Packages below test, and those named ...test, bring test libraries along.
         production:
-          files: ["**/cmd/**", "**/worker/**", "**/coordination/**", "${base-path}/internal/**", "!**/internal/verify/**", "!$test", "!**/*test/*.go"]
+          files: ["**/cmd/**", "**/worker/**", "**/coordination/**", "${base-path}/internal/**", "!$test", "!**/*test/*.go"]
           deny:
             - {pkg: github.com/kesita/platform/test, desc: production code uses no test code}
             - {pkg: github.com/stretchr/testify, desc: production code uses no test code}
             - {pkg: github.com/kesita/platform/docs, desc: programs build without the documentation}
         # A team's staging test imports these. They stand above all three layers.
         verify:
-          files: ["**/{infra,internal}/verify/**", "!$test"]
+          files: ["**/infra/verify/**", "!$test"]
           deny:
             - {pkg: github.com/kesita/platform/test, desc: a team's test needs none of ours}
         coordination:
@@ -91,9 +91,10 @@ linters:
             - {pkg: github.com/kesita/platform/worker, desc: other teams import coordination without our workers}
             - {pkg: github.com/kesita/platform/cmd, desc: other teams import coordination without our programs}
         shared:
-          files: ["${base-path}/internal/**", "!**/internal/verify/**", "!$test"]
+          files: ["${base-path}/internal/**", "!$test"]
           deny:
-            - {pkg: github.com/kesita/platform/coordination, desc: "coordination and the workers both stand on these packages; pass the value in"}
+            - {pkg: github.com/kesita/platform/coordination, desc: &lowest "coordination and the workers both stand on these packages; pass the value in"}
+            - {pkg: github.com/kesita/platform/worker, desc: *lowest}
         # The platform knows no service. worker/services is the list of ours, for cmd. A new package is generic unless it is named here.
         platform:
           files: ["**/coordination/**", "**/worker/**", "${base-path}/internal/**", "!**/worker/{product,corpus,services}/**", "!$test"]
@@ -102,11 +103,11 @@ linters:
             - {pkg: github.com/kesita/platform/worker/corpus, desc: *generic}
             - {pkg: github.com/kesita/platform/worker/services, desc: *generic}
         worker:
-          # internal/deploy belongs to the top layer. It is not below cmd, because the tool worker/operator/kesita needs it too.
-          files: ["**/worker/**", "${base-path}/internal/**", "!${base-path}/internal/{deploy,verify}/**", "!**/worker/operator/kesita/**", "!$test", "!**/*test/*.go"]
+          # The tool worker/operator/kesita belongs to the top layer. It stays where it is, because teams name it in their go.mod.
+          files: ["**/worker/**", "${base-path}/internal/**", "!**/worker/operator/kesita/**", "!$test", "!**/*test/*.go"]
           deny:
-            - {pkg: github.com/kesita/platform/cmd, desc: &programs "a team's binary links none of our programs, nor their image and Terraform libraries"}
-            - {pkg: github.com/kesita/platform/internal/deploy, desc: *programs}
+            - {pkg: github.com/kesita/platform/cmd, desc: "a team's binary links none of our programs, nor their image and Terraform libraries"}
+            - {pkg: github.com/kesita/platform/infra, desc: the staging test stands above all layers}
         services:
           files: ["**/worker/{product,corpus}/**", "!$test", "!**/*test/*.go"]
           deny:
@@ -327,7 +328,7 @@ linters:
         linters: [forbidigo]
         text: (fmt\.Print|http\.|log\.|os\.Exit|calls to a bucket|starts workflows|error that ended the rows)
       # The pipeline of Azure's SDK reads and closes each body before it returns the response.
-      - path: ^internal/verify/subscription/
+      - path: ^infra/verify/internal/subscription/
         linters: [bodyclose]
       - path: ^test/
         linters: [bodyclose, gosec, noctx]
@@ -354,7 +355,7 @@ linters:
       - path: ^coordination/(workflow/|monitor/|(own|services)\.go|internal/replay/proof\.go|internal/undocumented/sandbox\.go)
         linters: [forbidigo]
         text: starts workflows
-      - path: ^internal/verify/suite/service\.go$
+      - path: ^infra/verify/internal/suite/service\.go$
         linters: [forbidigo]
         text: starts workflows
       - path: ^worker/corpus/source/bucket\.go$

@@ -21,10 +21,9 @@ without() { go list -e -find $ci $1 | grep -vxFf <(go list -e -find $ci $2); }
 
 # In each list the longest package comes first, because go test starts them in this order.
 # "test" needs nothing but Go, and must stay within five minutes on two cores.
-tooling='./internal/postgres ./internal/deploy/... ./internal/verify/...'
-core() { echo "./test/failure/suite ./test/roundtrip $(without './coordination/... ./internal/...' "./coordination ./coordination/workflow/... ./coordination/internal/signin $tooling")"; }
+core() { echo "./test/failure/suite ./test/roundtrip $(without './coordination/... ./internal/...' "./coordination ./coordination/workflow/... ./coordination/internal/signin ./internal/postgres")"; }
 library='./coordination ./coordination/workflow/... ./worker/migrate ./worker/app ./worker/metrics/... ./worker/hosts ./worker/internal/... ./coordination/internal/signin'
-commands="./cmd/kesita/command ./worker/operator/... ./cmd/kesita/release ./infra/verify $tooling"
+commands="./cmd/kesita/command ./worker/operator/... ./cmd/kesita/deploy ./cmd/kesita/internal/... ./cmd/kesita/release ./infra/verify/... ./internal/postgres"
 samples='./worker/product/... ./worker/corpus/... ./worker/document/... ./cmd/provider/... ./test/scenario ./test/scenario/evidence'
 documents='./test/documents ./test/documents/policy ./test/documents/alerts ./test/nemesis/mutants'
 processes='./test/newcomer ./test/documents/runbooks ./test/failure/differential ./test/failure/sdk ./worker/dev'

@@ -7,7 +7,7 @@ import (
 	"net/url"
 	"testing"
 
-	"github.com/kesita/platform/internal/verify/suite"
+	"github.com/kesita/platform/infra/verify/internal/suite"
 )
 
 // Config says what [Staging] tests. It needs Workflow, and either Alerts or WithoutAlerts.

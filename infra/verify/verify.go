@@ -20,11 +20,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/cmd/kesita/release"
-	"github.com/kesita/platform/internal/verify/cluster"
-	"github.com/kesita/platform/internal/verify/containerapps"
-	"github.com/kesita/platform/internal/verify/report"
-	"github.com/kesita/platform/internal/verify/root"
-	"github.com/kesita/platform/internal/verify/suite"
+	"github.com/kesita/platform/infra/verify/internal/cluster"
+	"github.com/kesita/platform/infra/verify/internal/containerapps"
+	"github.com/kesita/platform/infra/verify/internal/report"
+	"github.com/kesita/platform/infra/verify/internal/root"
+	"github.com/kesita/platform/infra/verify/internal/suite"
 )
 
 // Staging runs the scenarios as subtests of t, against what has been applied from the Terraform

@@ -7,7 +7,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/kesita/platform/internal/deploy"
+	"github.com/kesita/platform/cmd/kesita/deploy"
 	corpus "github.com/kesita/platform/worker/corpus/command"
 	"github.com/kesita/platform/worker/operator"
 	product "github.com/kesita/platform/worker/product/command"

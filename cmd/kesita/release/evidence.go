@@ -53,6 +53,8 @@ type Evidence struct {
 	Database string `json:"database"`
 	// Digests are those that the platform reported, before and after the tests.
 	Digests Digests `json:"digests"`
+	// Repositories says where staging pulled each image from, such as registry.example.com/acme/shop. A report may lack it.
+	Repositories map[string]string `json:"repositories,omitempty"`
 	// NotDeployed names the images that were built with the release, but did not run in staging.
 	// Production may not run them.
 	NotDeployed []string `json:"not_deployed,omitempty"`

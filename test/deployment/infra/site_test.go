@@ -17,7 +17,7 @@ import (
 	"github.com/gruntwork-io/terratest/modules/terraform"
 	"github.com/stretchr/testify/require"
 
-	"github.com/kesita/platform/internal/verify/subscription"
+	"github.com/kesita/platform/infra/verify/parts"
 	"github.com/kesita/platform/test/deployment/azure"
 	"github.com/kesita/platform/test/deployment/azure/replica"
 	"github.com/kesita/platform/test/deployment/azure/staging"
@@ -36,7 +36,7 @@ type site struct {
 	// images are the release under test.
 	images map[string]staging.Image
 	// azure is what everybody sees of it who may sign in.
-	azure *subscription.Subscription
+	azure *parts.Subscription
 	// server is the path of the database server that the workers use.
 	server string
 	// home is where the commands of a page run, if not in the folder above the two configurations.
@@ -87,7 +87,7 @@ func surround(t *testing.T, made *staging.Site, images map[string]staging.Image)
 		TerraformDir: made.Folder, TerraformBinary: program("terraform"), EnvVars: environment, NoColor: true, Lock: true, Logger: logger.Discard,
 		Parallelism: staging.Parallelism,
 	}
-	s.azure, err = subscription.Open(t.Context(), environment)
+	s.azure, err = parts.OpenSubscription(t.Context(), environment)
 	require.NoError(t, err)
 	return s
 }

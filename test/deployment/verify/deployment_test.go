@@ -14,8 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/infra/verify"
-	"github.com/kesita/platform/internal/verify/containerapps"
-	applied "github.com/kesita/platform/internal/verify/root"
+	"github.com/kesita/platform/infra/verify/parts"
 	"github.com/kesita/platform/test/deployment/verify/scenario"
 )
 
@@ -63,8 +62,8 @@ func (d *deployment) create(t *testing.T) {
 }
 
 // open signs in, and takes the logins of the databases from the vault.
-func (d *deployment) open(t *testing.T) (*containerapps.Staging, *scenario.Staging) {
-	azure := containerapps.Open(t, applied.Read(t, d.options))
+func (d *deployment) open(t *testing.T) (*parts.ContainerApps, *scenario.Staging) {
+	azure := parts.OpenContainerApps(t, parts.ReadRoot(t, d.options))
 	host, vault := terraform.OutputContext(t, t.Context(), d.options, "database_host"), terraform.OutputContext(t, t.Context(), d.options, "key_vault_uri")
 	staging := &scenario.Staging{Platform: azure, Options: d.options, Services: azure.Services(), Source: d.source, Alerts: d.alerts}
 	staging.Open(t, func(service, login string) string {

@@ -27,7 +27,7 @@ import (
 	"github.com/kesita/platform/cmd/kesita/signature"
 	"github.com/kesita/platform/cmd/provider/server"
 	"github.com/kesita/platform/infra/verify"
-	"github.com/kesita/platform/internal/verify/subscription"
+	"github.com/kesita/platform/infra/verify/parts"
 	"github.com/kesita/platform/test/deployment/azure"
 	"github.com/kesita/platform/test/deployment/azure/arm"
 	"github.com/kesita/platform/test/deployment/azure/staging"
@@ -146,7 +146,7 @@ func requireNoEvidence(t *testing.T, d *deployment, seen release.Evidence) {
 		return slices.ContainsFunc(verdict.Refusals, func(r release.Refusal) bool { return r.Rule == "evidence-staging" })
 	}
 	require.True(t, refused())
-	client, err := subscription.Open(t.Context(), map[string]string{"ARM_SUBSCRIPTION_ID": "any", "ARM_TENANT_ID": "any"}) // asks nobody
+	client, err := parts.OpenSubscription(t.Context(), map[string]string{"ARM_SUBSCRIPTION_ID": "any", "ARM_TENANT_ID": "any"}) // asks nobody
 	require.NoError(t, err)
 	seen.ResourceManager = client.Endpoint()
 	require.False(t, refused())

@@ -19,7 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/cmd/kesita/release"
-	"github.com/kesita/platform/internal/verify/suite"
+	"github.com/kesita/platform/infra/verify/parts"
 	"github.com/kesita/platform/test/deployment/kubernetes/cluster"
 	"github.com/kesita/platform/test/deployment/release/actions"
 )
@@ -45,7 +45,7 @@ func TestGuide(t *testing.T) {
 		m, p := begin(t, "shop", "PARTNER_URL")
 		m.reachProduction(t, "adopted", p)
 		s := &shop{team: m, partner: partner, database: connect(t, "shop_production"), first: m.requireReleaseRuns(t)}
-		suite.Run(t, s, []suite.Step[*shop]{
+		parts.Run(t, s, []parts.Step[*shop]{
 			{Name: "TheWorkflowReleasesANewMigration", Run: (*shop).secondRelease},
 			{Name: "ABrokenReleaseFailsItsApplyAndIsNotPromoted", Run: (*shop).brokenRelease},
 			{Name: "ARollbackRestoresTheFirstImage", Run: (*shop).rollBack},

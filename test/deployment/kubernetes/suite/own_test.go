@@ -7,20 +7,19 @@ import (
 	"testing"
 
 	"github.com/kesita/platform/infra/verify"
-	applied "github.com/kesita/platform/internal/verify/root"
-	"github.com/kesita/platform/internal/verify/suite"
+	"github.com/kesita/platform/infra/verify/parts"
 	"github.com/kesita/platform/test/deployment/verify/request"
 	"github.com/kesita/platform/test/deployment/verify/scenario"
 )
 
 // testOwn tests the staging of a team's own service. The program that starts the suite passes ONLY on in -test.run.
 func testOwn(t *testing.T, c *kubernetes) {
-	requireAChoice(t, names(suite.Scenarios(asked.Wants(request.Signals), asked.Wants(request.Alerts))))
+	requireAChoice(t, names(parts.Scenarios(asked.Wants(request.Signals), asked.Wants(request.Alerts))))
 	options, config := scenario.RootOptions(asked.Root), scenario.Config(asked, *report)
 	if *agents {
 		c.readDigests(t)
 		c.startAgents(t)
-		s := &site{kubernetes: c, namespace: applied.Open(t, options).Namespace(t).Name}
+		s := &site{kubernetes: c, namespace: parts.OpenRoot(t, options).Namespace(t).Name}
 		config.SendSignal = s.signalThroughAgent
 	}
 	verify.Staging(t, options, config)

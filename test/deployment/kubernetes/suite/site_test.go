@@ -21,9 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/cmd/kesita/release"
-	"github.com/kesita/platform/internal/verify/cluster"
-	applied "github.com/kesita/platform/internal/verify/root"
-	"github.com/kesita/platform/internal/verify/suite"
+	"github.com/kesita/platform/infra/verify/parts"
 	"github.com/kesita/platform/test/deployment/verify/request"
 	"github.com/kesita/platform/test/deployment/verify/scenario"
 )
@@ -41,8 +39,8 @@ type site struct {
 
 	// inspect sets these.
 	foundation foundation
-	apps       map[string]applied.App
-	platform   *cluster.Staging
+	apps       map[string]parts.App
+	platform   *parts.Cluster
 	authority  string // file with the certificate of the database's authority; empty for a public one
 
 	// These are set only where the suite provides the surroundings.
@@ -171,8 +169,8 @@ func (s *site) inspect(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, json.Unmarshal(text, &struct{ Foundation *foundation }{&s.foundation}))
 	s.namespace = s.foundation.Namespace.Name
-	outputs := applied.Read(t, s.options)
-	s.apps, s.platform = outputs.Apps, cluster.Open(t, outputs)
+	outputs := parts.ReadRoot(t, s.options)
+	s.apps, s.platform = outputs.Apps, parts.OpenCluster(t, outputs)
 	var certificate string
 	switch a := s.foundation.Database.Authority; {
 	case a.ConfigMap != "":
@@ -245,7 +243,7 @@ func (s *site) workerNames(t *testing.T, service string) (found []string) {
 
 func (s *site) Running(t *testing.T) release.Digests { return s.platform.Running(t) }
 
-func (s *site) LostWorkerAlert(host string) suite.Alert { return s.platform.LostWorkerAlert(host) }
+func (s *site) LostWorkerAlert(host string) parts.Alert { return s.platform.LostWorkerAlert(host) }
 
 func (s *site) Replicas(t *testing.T, service string) (found []scenario.Replica) {
 	for _, worker := range s.workers(t, service) {

@@ -1,3 +1,5 @@
+//go:build infrastructure
+
 // Package scenario holds the tests that the staging of product and corpus must pass on every platform. The suites for Azure and for
 // Kubernetes both run them, each with its own Platform. See test/deployment/README.md. Other services use infra/verify.
 package scenario
@@ -19,7 +21,7 @@ import (
 	"github.com/kesita/platform/cmd/kesita/command"
 	"github.com/kesita/platform/cmd/kesita/release"
 	"github.com/kesita/platform/infra/verify"
-	"github.com/kesita/platform/internal/verify/suite"
+	"github.com/kesita/platform/infra/verify/parts"
 )
 
 const (
@@ -40,7 +42,7 @@ type Platform interface {
 	// RestartDatabase restarts the database server.
 	RestartDatabase(t *testing.T)
 	// LostWorkerAlert returns the alert that the loss of the worker on a host raises.
-	LostWorkerAlert(host string) suite.Alert
+	LostWorkerAlert(host string) parts.Alert
 }
 
 // Staging is a deployment of the product and corpus services. Fill in the exported fields, and call Open before any other method.
@@ -130,7 +132,7 @@ func (s *Staging) RequireOnce(t *testing.T, tasks []string) {
 func (s *Staging) AwaitReady(t *testing.T) (restarts int) {
 	counts := map[string]int{}
 	for _, service := range s.Services {
-		counts[service] = suite.AwaitReplicas(t, service, s.Platform.Replicas)
+		counts[service] = parts.AwaitReplicas(t, service, s.Platform.Replicas)
 	}
 	return counts["product"]
 }

@@ -1,3 +1,5 @@
+//go:build infrastructure
+
 package scenario
 
 import (
@@ -12,7 +14,7 @@ import (
 
 	"github.com/kesita/platform/cmd/kesita/release"
 	"github.com/kesita/platform/infra/verify"
-	"github.com/kesita/platform/internal/verify/suite"
+	"github.com/kesita/platform/infra/verify/parts"
 )
 
 // RestartsTheDatabase is the name of the only step that calls Platform.RestartDatabase.
@@ -96,7 +98,7 @@ func (s *Staging) alertFires(t *testing.T) {
 	if s.lostHost == "" { // ONLY has left out the step before this one
 		s.peerTakesOver(t)
 	}
-	source := suite.AlertSource(func(ctx context.Context, alert suite.Alert) (bool, error) { return s.Alerts(ctx, verify.Alert(alert)) })
+	source := parts.AlertSource(func(ctx context.Context, alert parts.Alert) (bool, error) { return s.Alerts(ctx, verify.Alert(alert)) })
 	alert := s.Platform.LostWorkerAlert(s.lostHost)
 	source.RequireAnswer(t, alert)
 	source.Await(t, alert)

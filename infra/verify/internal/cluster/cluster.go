@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/cmd/kesita/release"
-	"github.com/kesita/platform/internal/verify/root"
-	"github.com/kesita/platform/internal/verify/suite"
+	"github.com/kesita/platform/infra/verify/internal/root"
+	"github.com/kesita/platform/infra/verify/internal/suite"
 )
 
 // Staging is the suite.Platform of Kubernetes.

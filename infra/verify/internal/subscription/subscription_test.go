@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/kesita/platform/internal/verify/subscription"
+	"github.com/kesita/platform/infra/verify/internal/subscription"
 	"github.com/kesita/platform/test/deployment/azure"
 	"github.com/kesita/platform/test/deployment/azure/arm"
 	"github.com/kesita/platform/test/deployment/azure/catalog"

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/kesita/platform/cmd/kesita/release"
-	"github.com/kesita/platform/internal/verify/report"
+	"github.com/kesita/platform/infra/verify/internal/report"
 )
 
 func TestStaging(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/cmd/kesita/release"
-	"github.com/kesita/platform/internal/verify/root"
+	"github.com/kesita/platform/infra/verify/internal/root"
 )
 
 // tries is how many batches a scenario submits before it gives up on hitting a worker in the middle of a workflow.

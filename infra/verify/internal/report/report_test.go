@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/cmd/kesita/release"
-	"github.com/kesita/platform/internal/verify/report"
+	"github.com/kesita/platform/infra/verify/internal/report"
 )
 
 func shell(t *testing.T, script string) string {

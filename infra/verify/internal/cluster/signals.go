@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/kesita/platform/internal/verify/suite"
+	"github.com/kesita/platform/infra/verify/internal/suite"
 )
 
 // SignalSender returns a function that sends a signal to the worker in a pod of a service, with the

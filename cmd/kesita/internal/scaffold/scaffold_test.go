@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/stretchr/testify/require"
 
-	"github.com/kesita/platform/internal/deploy/scaffold"
+	"github.com/kesita/platform/cmd/kesita/internal/scaffold"
 )
 
 const required = "require github.com/kesita/platform v0.0.0-20261230043448-0123456789ab\n"
@@ -55,7 +55,7 @@ func shop() scaffold.Values {
 func TestExamples_AreTheOutputOfInit(t *testing.T) {
 	t.Parallel()
 	for name, values := range map[string]scaffold.Values{"shop": shop(), "invoices": invoices()} {
-		root, example := newModule(t, name, ""), "../../../examples/"+name
+		root, example := newModule(t, name, ""), "../../../../examples/"+name
 		write(t, read(t, example, "go.mod"), root, "go.mod")
 		result, err := scaffold.Write(root, values)
 		require.NoError(t, err)
@@ -63,7 +63,7 @@ func TestExamples_AreTheOutputOfInit(t *testing.T) {
 			if os.Getenv("UPDATE_PAGES") != "" {
 				write(t, read(t, root, file), example, file)
 			}
-			require.Equal(t, read(t, root, file), read(t, example, file), "stale: run go generate ./internal/deploy/scaffold")
+			require.Equal(t, read(t, root, file), read(t, example, file), "stale: run go generate ./cmd/kesita/internal/scaffold")
 		}
 	}
 }

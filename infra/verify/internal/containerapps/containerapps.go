@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/cmd/kesita/release"
-	"github.com/kesita/platform/internal/verify/root"
-	"github.com/kesita/platform/internal/verify/subscription"
-	"github.com/kesita/platform/internal/verify/suite"
+	"github.com/kesita/platform/infra/verify/internal/root"
+	"github.com/kesita/platform/infra/verify/internal/subscription"
+	"github.com/kesita/platform/infra/verify/internal/suite"
 )
 
 // Staging is the suite.Platform of Azure.

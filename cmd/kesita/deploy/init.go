@@ -5,7 +5,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/kesita/platform/internal/deploy/scaffold"
+	"github.com/kesita/platform/cmd/kesita/internal/scaffold"
 	"github.com/kesita/platform/worker/operator"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/kesita/platform/internal/verify/suite"
+	"github.com/kesita/platform/infra/verify/internal/suite"
 )
 
 // OwnerURL implements suite.Platform.
