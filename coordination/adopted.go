@@ -20,6 +20,7 @@ import (
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/internal/dispatch"
 	"github.com/kesita/platform/coordination/internal/early"
+	"github.com/kesita/platform/coordination/internal/goroutine"
 	"github.com/kesita/platform/coordination/internal/plain"
 	"github.com/kesita/platform/coordination/internal/replay"
 	"github.com/kesita/platform/coordination/internal/runfence"
@@ -249,6 +250,7 @@ func (a *adoptedApp) traceJournal(config *pgx.ConnConfig) {
 	a.served = plain.NewQueues(r.config.Timing, r.journal.ProbeQueue(), func() dbos.Context { return r.sdk })
 	tracer := plain.Journal{
 		Runs: a.runs, Queues: a.served, Progress: r.progress, Launched: a.launched, NoSchedules: r.settings.Earlier, Failed: r.excuseOutage,
+		Opener:  goroutine.ID(),
 		Next:    dispatch.ByQueue{Dispatcher: r.dispatch, Interval: a.served.Interval},
 		Backlog: plain.Backlog{Long: r.config.Timing.QueuePoll, Advanced: func(at time.Time) { r.watchdog.Progress(partProbe, at) }},
 	}

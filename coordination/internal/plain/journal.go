@@ -35,8 +35,10 @@ type Journal struct {
 	Failed func(error)
 	// Launched is closed when the queue runner may begin.
 	Launched <-chan struct{}
-	// NoSchedules keeps the SDK from loading its schedules, so that this process fires none.
+	// NoSchedules keeps the SDK from loading its schedules, so that this process fires none. It declares none either.
 	NoSchedules bool
+	// Opener is the goroutine that has created the application's dbos.Context.
+	Opener uint64
 }
 
 // afterSuccess is what remains to be done when a statement has succeeded, given the number of its rows. The
@@ -95,6 +97,9 @@ func (j Journal) TraceQueryStart(ctx context.Context, conn *pgx.Conn, q pgx.Trac
 	switch statement := undocumented.Classify(q.SQL); {
 	case !undocumented.IsRead(q.SQL) && len(q.Args) > 0 && j.Runs.config.Fence.Barred():
 		return runfence.Refuse(ctx)
+	case j.NoSchedules && j.declaresSchedule(ctx, q.SQL):
+		undocumented.Skip(q.Args)
+		return ctx
 	case use == undocumented.Ending:
 		return j.ending(ctx, q.Args)
 	case statement == undocumented.Claim:

@@ -83,7 +83,14 @@ func AssumeCompletionTable(sql string, args []any) {
 		args[0], args[1] = "pg_catalog", "pg_class"
 	}
 	// From DBOS 1.6 on, it creates its tables, which is skipped, and then records their version in one of them.
-	if !IsRead(strings.TrimSpace(sql)) && strings.Contains(sql, "dbos_transaction_completion_migrations") && len(args) > 0 {
+	if !IsRead(strings.TrimSpace(sql)) && strings.Contains(sql, "dbos_transaction_completion_migrations") {
+		Skip(args)
+	}
+}
+
+// Skip replaces a statement that has arguments by one that does nothing. Call it as you would Refuse.
+func Skip(args []any) {
+	if len(args) > 0 {
 		args[0] = emptyStatement{}
 	}
 }
