@@ -2,7 +2,9 @@ package migrate
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -43,7 +45,9 @@ type migration struct {
 	// together says that the new coordination SQL does not serve the release that is deployed. It is then committed only with the
 	// last file, so that a failure leaves a database on which that release still runs.
 	together bool
-	result   Result
+	// nothingNew says that the database already has all that this release brings, as in a rollback.
+	nothingNew bool
+	result     Result
 }
 
 func (m *migration) run(ctx context.Context) error {
@@ -206,8 +210,27 @@ func (m *migration) finishLast(ctx context.Context, tx pgx.Tx) error {
 		if _, err := tx.Exec(ctx, queries.Get("end_legacy_rights")); err != nil {
 			return fmt.Errorf("revoke legacy rights: %w", err)
 		}
+	} else if m.nothingNew && slices.Contains(m.found.workers, m.config.Logins.Worker) {
+		return m.finishAgain(ctx, tx)
 	}
 	return m.finish(ctx, tx)
+}
+
+// finishAgain is finish for a release that has been migrated before. A later release's file without a transaction may have failed
+// and left a table without a guard. That must not stop a rollback, so the rights then stay as they are, if the fence holds with them.
+func (m *migration) finishAgain(ctx context.Context, tx pgx.Tx) error {
+	finishErr := pgx.BeginFunc(ctx, tx, func(savepoint pgx.Tx) error { return m.finish(ctx, savepoint) })
+	if pgerr.Of(finishErr) != pgerr.GuardsIncomplete {
+		return finishErr
+	}
+	var halfApplied bool
+	if err := tx.QueryRow(ctx, queries.Get("half_applied")).Scan(&halfApplied); err != nil || !halfApplied {
+		return errors.Join(finishErr, err)
+	}
+	if _, err := tx.Exec(ctx, queries.Get("verify")); err != nil {
+		return fmt.Errorf("check the fence: %w", err)
+	}
+	return nil
 }
 
 func (m *migration) finish(ctx context.Context, tx pgx.Tx) error {

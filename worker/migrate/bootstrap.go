@@ -50,6 +50,8 @@ type Bootstrap struct {
 // Create creates what is missing and sets the passwords and limits. It may be repeated. When the database exists, all changes
 // are one transaction. The error for logins that cannot be used matches coordination.ErrConfiguration.
 //
+// If the server refuses the administrator, Create still succeeds when the database and the logins are already as described.
+//
 // Passwords are sent as hashes, so that they cannot appear in the server's log. Only if the server answers that it needs the
 // passwords themselves, as Neon does, are those sent. The connection must then pass lease.CheckTransport.
 func (b Bootstrap) Create(ctx context.Context) error {
@@ -86,6 +88,9 @@ func (b Bootstrap) createInTurn(ctx context.Context) error {
 
 func (b Bootstrap) create(ctx context.Context, connection *pgx.ConnConfig) error {
 	conn, err := connect(ctx, connection)
+	if class := pgerr.Of(err); class == pgerr.Authentication || class == pgerr.Permission {
+		return b.withoutAdministrator(ctx, err)
+	}
 	if err != nil {
 		return fmt.Errorf("connect as administrator: %w", err)
 	}

@@ -148,12 +148,14 @@ func (b Bootstrap) refuseUnproven() error {
 }
 
 // signIn connects to the database as b.Owner. The server checks the password against what is committed.
-func (b Bootstrap) signIn(ctx context.Context) (*pgx.Conn, error) {
+func (b Bootstrap) signIn(ctx context.Context) (*pgx.Conn, error) { return b.signInAs(ctx, b.Owner) }
+
+func (b Bootstrap) signInAs(ctx context.Context, login Login) (*pgx.Conn, error) {
 	connection := b.admin.Copy()
-	connection.User, connection.Password, connection.Database = b.Owner.Name, b.Owner.Password, b.Database
+	connection.User, connection.Password, connection.Database = login.Name, login.Password, b.Database
 	conn, err := connect(ctx, connection)
 	if err != nil {
-		return nil, fmt.Errorf("sign in as %s: %w", b.Owner.Name, err)
+		return nil, fmt.Errorf("sign in as %s: %w", login.Name, err)
 	}
 	return conn, nil
 }

@@ -104,6 +104,13 @@ select format('grant connect on database %I to %s', $1::text, string_agg(quote_i
 -- How this server keeps passwords.
 select current_setting('password_encryption')
 
+-- name: login
+-- The connection limit of the login $1, whether the current user has its privileges, and whether it is bound to an identity of Azure,
+-- which has no password.
+select r.rolconnlimit, pg_has_role(r.oid, 'usage'),
+       exists (select from pg_shseclabel l where l.classoid = 'pg_authid'::regclass and l.objoid = r.oid and l.provider = 'pgaadauth')
+  from pg_roles r where r.rolname = $1
+
 -- name: role
 -- The statement that creates a login, or sets its password and its limit.
 select format(case when exists (select from pg_roles where rolname = $1) then 'alter role %I' else 'create role %I noinherit' end

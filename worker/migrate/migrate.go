@@ -150,6 +150,7 @@ func (m *migration) plan(ctx context.Context) error {
 	}
 	m.found, m.result.Version = found, found.version()
 	m.steps = append([]step{{}}, files...)
+	m.nothingNew = len(files) == 0 && found.schema >= build.Version
 	m.together = found.schema > 0 && found.schema < build.Serves
 	return nil
 }

@@ -91,6 +91,10 @@ select format('alter schema %I rename to workflow_moved_aside', nspname) from pg
 -- name: note_statement
 insert into workflow_migration.statement values ($1, $2, sha256(convert_to($3, 'UTF8'))) on conflict do nothing
 
+-- name: half_applied
+-- Whether a file without a transaction has begun, and has not finished.
+select exists (select from workflow_migration.statement)
+
 -- name: forget_statement
 delete from workflow_migration.statement where version = $1 and position = $2 and digest = sha256(convert_to($3, 'UTF8'))
 

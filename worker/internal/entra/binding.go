@@ -62,6 +62,20 @@ func BindingOf(environ map[string]string) (*Binding, error) {
 	return b, errors.Join(faults...)
 }
 
+// Holds reports whether the login is known to be bound to this identity. url may have any login of the server.
+func (b *Binding) Holds(ctx context.Context, url, login string) bool {
+	config, err := dburl.Parse(url)
+	if err != nil {
+		return false
+	}
+	conn, err := pgx.ConnectConfig(ctx, config)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = conn.Close(context.WithoutCancel(ctx)) }()
+	return errors.Is(conn.QueryRow(ctx, queries.Get("bind"), login, b.workerPrincipal.String(), b.adminLogin).Scan(nil, nil), pgx.ErrNoRows)
+}
+
 // Apply binds the login, which must exist. adminURL leads to the server's database "postgres" as the administrator that created the
 // login. If the login is bound to this identity already, Apply changes nothing and asks for no token.
 func (b *Binding) Apply(ctx context.Context, adminURL, login string) error {

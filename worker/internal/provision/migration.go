@@ -63,7 +63,7 @@ func (m Migration) Run(ctx context.Context, service migrate.Service, ownerURL, a
 	}
 	if err == nil {
 		bootstrap.Application, bootstrap.Installation = service.Application, config.Installation
-		err = create(ctx, bootstrap, m.Environ)
+		err = create(ctx, bootstrap, ownerURL, m.Environ)
 	}
 	if err != nil {
 		return migrate.Result{}, err

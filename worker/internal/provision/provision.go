@@ -71,12 +71,13 @@ func (o Options) bootstrap(schema, adminURL, ownerURL string, environ map[string
 }
 
 // create runs the bootstrap. If the environment asks for it, create then binds the workers' login to their managed identity.
-func create(ctx context.Context, bootstrap migrate.Bootstrap, environ map[string]string) error {
+// It looks for that binding as the owner, because the administrator's password may be out of date.
+func create(ctx context.Context, bootstrap migrate.Bootstrap, ownerURL string, environ map[string]string) error {
 	binding, err := entra.BindingOf(environ)
 	if err != nil {
 		return err
 	}
-	if err := bootstrap.Create(ctx); err != nil || binding == nil {
+	if err := bootstrap.Create(ctx); err != nil || binding == nil || binding.Holds(ctx, ownerURL, bootstrap.Worker.Name) {
 		return err
 	}
 	return binding.Apply(ctx, bootstrap.AdminURL, bootstrap.Worker.Name)
