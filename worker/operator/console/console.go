@@ -36,7 +36,7 @@ func Numbered(name string, number int) string {
 // Options say what a console shows, and to whom.
 type Options struct {
 	Databases []Database
-	// Name is that of the environment, for the head of each page.
+	// Name is that of the environment, for the head of each page. Default: Installation.
 	Name string
 	// Installation, if set, makes the console report the database of another installation as one that it cannot read.
 	Installation string

@@ -28,7 +28,9 @@ type overview struct {
 	Queues       []queue
 	Workers      []row[journal.Worker]
 	Moves        []row[journal.Move]
-	Waiters      []row[journal.Waits]
+	// Handovers are the moves from workers that stopped in order, as in each deploy. Moves has the others.
+	Handovers []row[journal.Move]
+	Waiters   []row[journal.Waits]
 	// Aside counts what is set aside; Waiters may be fewer.
 	Aside int64
 	// Answered: at least one database did.
@@ -97,10 +99,22 @@ func (c *Console) overview(r *http.Request) page {
 	}
 	slices.SortStableFunc(o.Workers, func(a, b row[journal.Worker]) int { return silence(a.Is).Compare(silence(b.Is)) })
 	slices.SortStableFunc(o.Moves, func(a, b row[journal.Move]) int { return b.Is.HappenedAt.Compare(a.Is.HappenedAt) })
-	o.Moves = o.Moves[:min(len(o.Moves), shownMoves)]
+	o.Moves, o.Handovers = latestMoves(o.Moves)
 	p.Title = o.answer(p.Now)
 	p.Body = o
 	return p
+}
+
+// latestMoves separates takeovers from handovers, so that a deploy does not look like a fault.
+func latestMoves(sorted []row[journal.Move]) (takeovers, handovers []row[journal.Move]) {
+	for _, move := range sorted {
+		if move.Is.Cause == "released" && (move.Is.Action == "reenqueued" || move.Is.Action == "returned") {
+			handovers = append(handovers, move)
+		} else {
+			takeovers = append(takeovers, move)
+		}
+	}
+	return takeovers[:min(len(takeovers), shownMoves)], handovers
 }
 
 // answer says whether somebody must get up, and returns the title of the window.

@@ -2,6 +2,7 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"embed"
 	"encoding/base64"
@@ -100,7 +101,7 @@ func (c *Console) show(pages *template.Template, build func(*http.Request) page)
 			return
 		}
 		p := build(r)
-		p.Environment = c.options.Name
+		p.Environment = cmp.Or(c.options.Name, c.options.Installation)
 		if p.Now.IsZero() {
 			p.Now = time.Now()
 		}

@@ -236,3 +236,18 @@ func TestAllViewersShareOneReading(t *testing.T) {
 	s.Expire(t, s.worker)
 	require.Equal(t, "Nothing is stuck", v.Get(t, "/").Text("h1"))
 }
+
+func TestOverview_ListsNoOrderlyStopAsATakeover(t *testing.T) {
+	t.Parallel()
+	s := newScene(t)
+	s.lose("deployed", 1)
+	s.exec(`update workflow_coordination.takeover set cause = 'released'`)
+	assert.Regexp(t, `^Takeovers None\. Workers that stop in order`, s.Get(t, "/").Text("takeovers"))
+}
+
+func TestHeader_NamesTheInstallationUnlessTheConsoleHasAName(t *testing.T) {
+	t.Parallel()
+	options := newScene(t).options()
+	options.Name, options.Installation = "", "shop-production/shop"
+	assert.Contains(t, viewer.Open(t, options).Get(t, "/").Text("as-of"), "shop-production/shop")
+}
