@@ -1,5 +1,5 @@
 // Package verify tests a deployed staging with Terratest, and writes the report that a release
-// needs to reach production. It serves Terraform roots that call infra/kubernetes or infra/workers:
+// needs to reach production. It serves Terraform roots that call infra/application, infra/kubernetes or infra/workers:
 //
 //	func TestStaging(t *testing.T) {
 //		verify.Staging(t, &terraform.Options{TerraformDir: "."}, verify.Config{
@@ -49,7 +49,8 @@ func Staging(t *testing.T, options *terraform.Options, config Config) {
 	service := config.open(t, root.Open(t, options))
 	seen := service.Platform.Identity()
 	seen.Revision = report.Revision(t, options.TerraformDir)
-	seen.Digests = service.Platform.Running(t)
+	images := service.Platform.Images(t)
+	seen.Digests, seen.Repositories = suite.DigestsOf(t, images), suite.RepositoriesOf(images)
 	seen.NotDeployed = report.NotDeployed(built, seen.Digests)
 	service.Release = built
 
@@ -73,16 +74,15 @@ func (c Config) open(t *testing.T, applied *root.Root) *suite.Service {
 	if applied.OnAzure() {
 		service.Platform = containerapps.Open(t, applied)
 	} else {
-		staging := cluster.Open(t, applied)
-		service.Platform, service.SendSignal = staging, c.SendSignal
-		if !c.WithoutSignals && c.SendSignal == nil {
-			service.SendSignal = staging.SignalSender(t, service.Name)
-		}
+		service.Platform, service.SendSignal = cluster.Open(t, applied), c.SendSignal
 	}
 	if c.Alerts != nil {
 		service.Alerts = func(ctx context.Context, alert suite.Alert) (bool, error) { return c.Alerts(ctx, Alert(alert)) }
 		service.Alerts.RequireAnswer(t, service.Platform.LostWorkerAlert("none"))
 	}
 	service.Open(t, c.EditDatabaseURL)
+	if staging, is := service.Platform.(*cluster.Staging); is && !c.WithoutSignals && c.SendSignal == nil {
+		service.SendSignal = staging.SignalSender(t, service.Name, service.ProcessOn)
+	}
 	return service
 }

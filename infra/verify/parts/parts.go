@@ -43,6 +43,7 @@ var (
 	OpenRoot          = root.Open
 	OpenSubscription  = subscription.Open
 	ReadRoot          = root.Read
+	RepositoriesOf    = suite.RepositoriesOf
 	RequireEmptyPlan  = root.RequireEmptyPlan
 	RequireSuccess    = suite.RequireSuccess
 	Scenarios         = suite.Scenarios

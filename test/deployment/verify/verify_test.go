@@ -16,6 +16,7 @@ import (
 
 	"github.com/kesita/platform/cmd/kesita/image"
 	"github.com/kesita/platform/infra/verify"
+	"github.com/kesita/platform/infra/verify/parts"
 	"github.com/kesita/platform/test/deployment/verify/request"
 	"github.com/kesita/platform/test/deployment/verify/scenario"
 )
@@ -61,6 +62,7 @@ func TestStaging(t *testing.T) {
 	require.NoError(t, err)
 	seen := azure.Identity()
 	seen.Revision, seen.Digests = source.Revision, azure.Running(t)
+	seen.Repositories = parts.RepositoriesOf(azure.Images(t))
 	seen.Passed = scenario.Run(t, staging, steps)
 	require.Equal(t, seen.Digests, azure.Running(t))
 	seen.Finished = time.Now().UTC()

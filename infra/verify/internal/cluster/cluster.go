@@ -67,20 +67,23 @@ func (s *Staging) consoles(t *testing.T) []pod {
 }
 
 // Running implements suite.Platform.
-func (s *Staging) Running(t *testing.T) release.Digests {
+func (s *Staging) Running(t *testing.T) release.Digests { return suite.DigestsOf(t, s.Images(t)) }
+
+// Images implements suite.Platform.
+func (s *Staging) Images(t *testing.T) []string {
 	var images []string
 	pods := s.consoles(t)
 	for service := range s.root.Apps {
 		pods = append(pods, s.workers(t, service)...)
 		for _, migration := range s.migrations(t, service) {
 			require.Positive(t, migration.Status.Succeeded, "the migration %s has not succeeded", migration.Metadata.Name)
-			images = append(images, migration.Spec.Template.Spec.Containers[0].Image)
+			images = append(images, migration.Spec.Template.Spec.own().Image)
 		}
 	}
 	for _, one := range pods {
-		images = append(images, one.Spec.Containers[0].Image)
+		images = append(images, one.Spec.own().Image)
 	}
-	return suite.DigestsOf(t, images)
+	return images
 }
 
 // Replicas implements suite.Platform.

@@ -28,7 +28,7 @@ func (s *Staging) WorkerURL(t *testing.T, service string) *url.URL {
 // loginOf returns the URL with which a pod logs in to its database, or nil if it has no DATABASE_URL.
 func (s *Staging) loginOf(t *testing.T, spec podSpec) *url.URL {
 	variables := map[string]string{}
-	for _, variable := range spec.Containers[0].Env {
+	for _, variable := range spec.own().Env {
 		variables[variable.Name] = variable.Value
 		if from := variable.ValueFrom.SecretKeyRef; from != nil && variable.Name == "PGPASSWORD" {
 			variables[variable.Name] = s.secret(t, from.Name, from.Key)

@@ -1,6 +1,11 @@
 package cluster
 
-import "time"
+import (
+	"slices"
+	"time"
+
+	"github.com/kesita/platform/internal/variables"
+)
 
 // These types have the fields of Kubernetes objects that the tests read.
 
@@ -11,18 +16,31 @@ type metadata struct {
 
 type podSpec struct {
 	ShareProcessNamespace bool
-	// Sidecars follow the first container.
-	Containers [1]struct {
-		Name, Image string
-		Env         []struct {
-			Name, Value string
-			ValueFrom   struct{ SecretKeyRef *struct{ Name, Key string } }
-		}
-	}
-	Volumes []struct {
+	Containers            []container
+	Volumes               []struct {
 		Name              string
 		ConfigMap, Secret *volumeSource
 	}
+}
+
+// own returns the container that the modules have defined first. A service mesh may have put its proxy before it.
+func (s podSpec) own() container {
+	for _, c := range s.Containers {
+		if slices.ContainsFunc(c.Env, func(v variable) bool { return v.Name == variables.Installation }) {
+			return c
+		}
+	}
+	return s.Containers[0]
+}
+
+type container struct {
+	Name, Image string
+	Env         []variable
+}
+
+type variable struct {
+	Name, Value string
+	ValueFrom   struct{ SecretKeyRef *struct{ Name, Key string } }
 }
 
 type volumeSource struct {

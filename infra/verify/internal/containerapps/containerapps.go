@@ -72,7 +72,10 @@ func (s *Staging) job(service string) string {
 }
 
 // Running implements suite.Platform.
-func (s *Staging) Running(t *testing.T) release.Digests {
+func (s *Staging) Running(t *testing.T) release.Digests { return suite.DigestsOf(t, s.Images(t)) }
+
+// Images implements suite.Platform.
+func (s *Staging) Images(t *testing.T) []string {
 	var resources []string
 	for service, app := range s.apps {
 		resources = append(resources, app.ID, s.job(service))
@@ -90,7 +93,7 @@ func (s *Staging) Running(t *testing.T) release.Digests {
 		require.NoError(t, err)
 		images = append(images, reference)
 	}
-	return suite.DigestsOf(t, images)
+	return images
 }
 
 // Replicas implements suite.Platform.

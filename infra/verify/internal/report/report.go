@@ -2,7 +2,6 @@
 package report
 
 import (
-	"cmp"
 	"encoding/json"
 	"io/fs"
 	"maps"
@@ -41,6 +40,8 @@ func Begin(t *testing.T, file string) string {
 func preventCaching(t *testing.T, module string) {
 	marker := filepath.Join(module, folder, "no-test-cache")
 	require.NoError(t, os.MkdirAll(filepath.Dir(marker), 0o755))
+	// A test with its own go.mod has its own such folder, which must not make the checkout dirty.
+	require.NoError(t, os.WriteFile(filepath.Join(module, folder, ".gitignore"), []byte("*\n"), 0o644))
 	require.NoError(t, os.WriteFile(marker, nil, 0o644))
 	require.NoError(t, os.Chtimes(marker, time.Time{}, time.Now().AddDate(0, 0, 1)))
 }
@@ -50,16 +51,34 @@ func moduleOf(t *testing.T, folder string) string {
 	folder, err := filepath.Abs(folder)
 	require.NoError(t, err)
 	for below := ""; below != folder; below, folder = folder, filepath.Dir(folder) {
-		if _, err := os.Stat(filepath.Join(folder, "go.mod")); err == nil {
+		if has(folder, "go.mod") {
 			return folder
 		}
 	}
 	return ""
 }
 
-// Revision returns the commit of the Go module that a Terraform root is in, or else of the root alone.
+// applicationOf returns the Go module around a Terraform root in the same repository, or else the root. A go.mod in the root itself is
+// that of the staging test.
+func applicationOf(t *testing.T, root string) string {
+	root, err := filepath.Abs(root)
+	require.NoError(t, err)
+	for folder := root; !has(folder, ".git") && folder != filepath.Dir(folder); {
+		if folder = filepath.Dir(folder); has(folder, "go.mod") {
+			return folder
+		}
+	}
+	return root
+}
+
+func has(folder, name string) bool {
+	_, err := os.Stat(filepath.Join(folder, name))
+	return err == nil
+}
+
+// Revision returns the commit of the application that a Terraform root deploys.
 func Revision(t *testing.T, root string) string {
-	source, err := image.ReadSource(t.Context(), cmp.Or(moduleOf(t, root), root), "", "")
+	source, err := image.ReadSource(t.Context(), applicationOf(t, root), "", "")
 	require.NoError(t, err)
 	return source.Revision
 }

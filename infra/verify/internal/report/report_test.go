@@ -62,3 +62,15 @@ func TestReport_IsOfARunThatHappenedAndPassed(t *testing.T) {
 func TestNotDeployed_NamesWhatWasBuiltAndDoesNotRun(t *testing.T) {
 	require.Equal(t, []string{"seed"}, report.NotDeployed(release.Digests{"shop": "a", "seed": "b"}, release.Digests{"shop": "c"}))
 }
+
+func TestRevision_IsTheApplicationsWhenTheTestHasItsOwnModule(t *testing.T) {
+	t.Chdir(t.TempDir())
+	commit := shell(t, "mkdir -p deploy/staging; touch go.mod main.go deploy/staging/go.mod; "+
+		"git init -q -b main; git add .; git -c user.name=a -c user.email=a@example.com commit -qm first; git rev-parse HEAD")
+	t.Chdir("deploy/staging")
+	report.Begin(t, "../../.release/report.json")
+	require.Empty(t, shell(t, "git status --porcelain"))
+	require.Equal(t, commit, report.Revision(t, "."))
+	shell(t, "echo x >../../main.go")
+	require.Equal(t, commit+"-dirty", report.Revision(t, "."))
+}

@@ -16,7 +16,9 @@ import (
 type Platform interface {
 	// Identity returns the fields of a report that say which deployment this is.
 	Identity() release.Evidence
-	// Running returns the images of the workers, their migrations and the console, as the platform reports them.
+	// Images returns the references to the images of the workers, their migrations and the console, as the platform reports them.
+	Images(t *testing.T) []string
+	// Running returns the digests of those images.
 	Running(t *testing.T) release.Digests
 	// Replicas returns the current replicas of a service.
 	Replicas(t *testing.T, service string) []Replica
@@ -40,12 +42,31 @@ type Replica struct {
 func DigestsOf(t *testing.T, references []string) release.Digests {
 	found := release.Digests{}
 	for _, reference := range references {
-		name, digest, _ := strings.Cut(path.Base(reference), "@")
+		repository, digest := splitReference(reference)
+		name := path.Base(repository)
 		require.NotEmpty(t, digest, "%s runs, which is not named by a digest", reference)
 		require.Contains(t, []string{"", digest}, found[name], "two images of %s run", name)
 		found[name] = digest
 	}
 	return found
+}
+
+// RepositoriesOf returns the repository of each image by its name, such as registry.example.com/acme/shop for shop.
+func RepositoriesOf(references []string) map[string]string {
+	found := map[string]string{}
+	for _, reference := range references {
+		repository, _ := splitReference(reference)
+		found[path.Base(repository)] = repository
+	}
+	return found
+}
+
+// splitReference drops a tag, which means nothing beside a digest.
+func splitReference(reference string) (repository, digest string) {
+	tagged, digest, _ := strings.Cut(reference, "@")
+	folder, last := path.Split(tagged)
+	name, _, _ := strings.Cut(last, ":")
+	return folder + name, digest
 }
 
 // LoginURL returns the URL in a container's DATABASE_URL, with the password in its PGPASSWORD, or nil if it has no such URL.

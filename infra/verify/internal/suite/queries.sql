@@ -7,6 +7,9 @@ select application_name from workflow_coordination.application
 -- name: executor_host
 select host from workflow_coordination.executor where executor_id::text = $1
 
+-- name: process_on_host
+select process_id from workflow_coordination.executor where host = $1 order by registered_at desc limit 1
+
 -- name: taken_over
 select exists (
     select from workflow_coordination.takeover where workflow_id = any($1) and lost_executor = $2

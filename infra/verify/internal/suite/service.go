@@ -76,6 +76,12 @@ func (s *Service) Open(t *testing.T, edit func(*url.URL)) {
 // OwnerURL returns the URL with which Open has connected.
 func (s *Service) OwnerURL() string { return s.database.Config().ConnString() }
 
+// ProcessOn returns the ID of the process of the latest worker on a host.
+func (s *Service) ProcessOn(t *testing.T, host string) (id int) {
+	require.NoError(t, s.database.QueryRow(t.Context(), queries.Get("process_on_host"), host).Scan(&id), "find the worker on %s in the database", host)
+	return id
+}
+
 // openClient opens a client of the SDK if the workflow is a plain DBOS workflow, which the command line cannot submit.
 func (s *Service) openClient(t *testing.T, databaseURL string) {
 	byVersion, err := journal.SDKWorkflows(t.Context(), s.database)

@@ -21,6 +21,7 @@ import (
 
 	"github.com/kesita/platform/cmd/kesita/image"
 	"github.com/kesita/platform/cmd/kesita/release"
+	"github.com/kesita/platform/infra/verify/parts"
 	"github.com/kesita/platform/test/deployment/kubernetes/images"
 	"github.com/kesita/platform/test/deployment/verify/request"
 	"github.com/kesita/platform/test/deployment/verify/scenario"
@@ -142,6 +143,7 @@ func (e *evidence) add(passed map[string]bool) {
 // about records which deployment and images the evidence is about, and checks that tests leave the same images running.
 func (e *evidence) about(t *testing.T, s *site, tests func()) {
 	e.Namespace, e.Digests = s.identity(t), s.Running(t)
+	e.Repositories = parts.RepositoriesOf(s.platform.Images(t))
 	tests()
 	if !t.Failed() {
 		require.Equal(t, e.Digests, s.Running(t))
