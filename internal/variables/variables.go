@@ -8,6 +8,8 @@ import "slices"
 const (
 	Installation         = "KESITA_INSTALLATION"
 	PreviousInstallation = "KESITA_PREVIOUS_INSTALLATION"
+	ImageDigest          = "KESITA_IMAGE_DIGEST"
+	Command              = "KESITA_COMMAND"
 	DrainTime            = "KESITA_DRAIN_TIME"
 	SilenceTime          = "KESITA_SILENCE_TIME"
 	EarlierVersion       = "KESITA_EARLIER_VERSION"
@@ -48,7 +50,7 @@ type Variable struct {
 }
 
 // All returns every variable, in the order of the manual.
-func All() []Variable { return slices.Concat(general(), ofFailures()) }
+func All() []Variable { return slices.Concat(general(), ofImage(), ofFailures()) }
 
 func general() []Variable {
 	worker, replay := []Program{ByWorker}, []Program{ByWorker, ByReplay}

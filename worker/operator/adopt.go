@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/kesita/platform/coordination"
+	"github.com/kesita/platform/internal/variables"
 	"github.com/kesita/platform/worker/internal/provision"
 	"github.com/kesita/platform/worker/migrate"
 )
@@ -39,6 +40,10 @@ func (c adoptDatabaseCommand) Run(ctx context.Context, s *Session) error {
 	if c.CreateDatabase && (c.Undo || !c.Yes || s.Getenv(provision.AdminVariable) == "") {
 		return Refused(fmt.Errorf("--create-database needs --yes and %s, and takes no --undo", provision.AdminVariable))
 	}
+	digest, err := variables.ReadImageDigest(s.environ)
+	if err != nil {
+		return err
+	}
 	url, err := c.database(s)
 	if err != nil {
 		return err
@@ -49,8 +54,8 @@ func (c adoptDatabaseCommand) Run(ctx context.Context, s *Session) error {
 	}
 	// The adoption comes first, because it refuses the database of another application or installation.
 	if s.program.migrateApplication != nil && c.Yes && !c.Undo {
-		if err := s.program.migrateApplication(ctx, url); err != nil {
-			return WithStatus(fmt.Errorf("the database is adopted, but the application's own migration failed: %w", err), ExitFailedWork)
+		if err := s.migrateApplication(ctx, url, digest); err != nil {
+			return err
 		}
 	}
 	return s.Print(result)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/kesita/platform/worker/app"
+	"github.com/kesita/platform/worker/operator/internal/naming"
 )
 
 // Commands returns the operator's commands and the console as subcommands of a service's own binary, followed by the team's own:
@@ -26,4 +27,9 @@ func Commands(own ...Command) []app.Command {
 	return list
 }
 
-func binaryName() string { return strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe") }
+func binaryName() string {
+	if strings.HasPrefix(os.Args[0], "/proc/") { // /proc/1/exe opens the prompt in an image whose program has an unknown path
+		return naming.Kesita
+	}
+	return strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")
+}

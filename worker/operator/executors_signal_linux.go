@@ -29,7 +29,7 @@ func signalWorker(name string) error {
 	}
 	pid := slices.Min(found)
 	if pid == 1 {
-		return errors.New("the worker is process 1, which ignores these signals: set foundation.share_process_namespace = true")
+		return errors.New("the worker is process 1, which ignores these signals: set share_process_namespace = true")
 	}
 	signals := map[string]syscall.Signal{"0": 0, "KILL": syscall.SIGKILL, "STOP": syscall.SIGSTOP}
 	return os.NewSyscallError("kill", syscall.Kill(pid, signals[name]))

@@ -43,10 +43,27 @@ func runApplication(t *testing.T, line string, environ ...string) (status int, o
 
 func TestHandleCommands_LeavesOtherArgumentsToTheApplication(t *testing.T) {
 	t.Parallel()
-	for _, line := range []string{"", "serve", "migrate up", "--help", "-port 80"} {
+	for _, line := range []string{"", "serve", "migrate up", "--help", "help", "-port 80", "serve version"} {
 		_, output := runApplication(t, line)
 		require.Equal(t, "the application has started", output, line)
 	}
+}
+
+func TestHandleCommands_TakesEverythingAfterTheWordKesita(t *testing.T) {
+	t.Parallel()
+	for line, says := range map[string]string{"kesita": "doctor", "kesita --help": "doctor", "kesita help": "doctor", "kesita version": "revision"} {
+		status, output := runApplication(t, line)
+		require.Zero(t, status, output)
+		require.Contains(t, output, says, line)
+	}
+}
+
+func TestHandleCommands_FindsItsContainersCommandAfterTheWorkersArguments(t *testing.T) {
+	t.Parallel()
+	_, output := runApplication(t, "serve --port 80 version", "KESITA_COMMAND=version")
+	require.Contains(t, output, "revision")
+	_, output = runApplication(t, "explain version", "KESITA_COMMAND=version")
+	require.Contains(t, output, "explain: ", "kubectl exec inherits the variable")
 }
 
 func TestHandleCommands_MigratesOnlyAfterAnAdoptionThatSucceeded(t *testing.T) {
@@ -104,4 +121,11 @@ func TestAdopt_CreatesItsLoginAndDatabaseAndTakesNobodyElses(t *testing.T) {
 	}
 	d.Exec(t, d.Server.URL(name, "second", name), "select")
 	d.Exec(t, d.Server.URL(name+"_old", "in-use", postgres.Superuser), "select")
+
+	d.Exec(t, d.AdminURL, "alter role "+name+"_admin password 'rotated'")
+	status, output := adopt("staging", name, "second", name)
+	require.Zero(t, status, output)
+	status, output = adopt("staging", name, "third", name)
+	require.Equal(t, coordination.ExitPermission, status, output)
+	require.Contains(t, output, "administrator's present password")
 }

@@ -1,0 +1,31 @@
+package variables
+
+import (
+	"fmt"
+	"regexp"
+)
+
+// ofImage returns the variables with which the modules run an adopted application's image as something other than a worker.
+func ofImage() []Variable {
+	return []Variable{
+		{
+			Name: ImageDigest, Accepts: "sha256: and 64 hexadecimal digits", ReadBy: []Program{ByOperator},
+			About: "the image that runs adopt; when it returns in a rollback, the application's own migration is left out",
+		},
+		{
+			Name: Command, Accepts: "one of the operator's commands", ReadBy: []Program{ByAdopted},
+			About: "makes HandleCommands ignore the arguments before this word, such as a subcommand in the image's ENTRYPOINT",
+		},
+	}
+}
+
+var imageDigest = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
+
+// ReadImageDigest returns the digest of the running image, or "" if it is not known. The error matches ErrConfiguration.
+func ReadImageDigest(environ map[string]string) (string, error) {
+	digest := environ[ImageDigest]
+	if digest != "" && !imageDigest.MatchString(digest) {
+		return "", fmt.Errorf("%w: %s must be sha256: and 64 hexadecimal digits", ErrConfiguration, ImageDigest)
+	}
+	return digest, nil
+}
