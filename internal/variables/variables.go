@@ -117,7 +117,7 @@ func general() []Variable {
 		},
 		{
 			Name: TrustedKeys, Accepts: "Ed25519 public keys in PEM", ReadBy: []Program{ByRelease},
-			About: "the keys whose signatures release check accepts",
+			About: "the keys whose signatures count, in place of production's trusted-keys.pub",
 		},
 	}
 }

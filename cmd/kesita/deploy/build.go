@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -58,6 +57,9 @@ func (c releaseBuildCommand) Run(ctx context.Context, s *operator.Session) error
 	if c.Version != "" && c.Version == os.Getenv("VERSION") {
 		step(s, "the version comes from the variable VERSION; unset it to take the version from git")
 	}
+	if err := c.noteDifferences(ctx, s); err != nil {
+		return err
+	}
 	step(s, "compile %s as version %s; the first time takes minutes", shortRevision(from.Revision), from.Version)
 	built, err := image.Build(ctx, image.Options{Source: from, Platform: c.Platform, Programs: c.Programs, Folder: c.Out, IgnoreDockerfile: c.IgnoreDockerfile})
 	if errors.Is(err, image.ErrNoProgram) {
@@ -78,16 +80,13 @@ func (c releaseBuildCommand) Run(ctx context.Context, s *operator.Session) error
 		if err := done.digests(c.Source).Write(c.To); err != nil {
 			return err
 		}
+		warnIfUnverified(s, c.To, done.digests(c.Source))
 	}
 	return s.Print(done)
 }
 
 func (r builtRelease) save(folder, source string) error {
-	text, err := json.MarshalIndent(r, "", "  ")
-	if err != nil {
-		return fmt.Errorf("write digests: %w", err)
-	}
-	return errors.Join(os.WriteFile(filepath.Join(folder, "images.json"), append(text, '\n'), 0o644), r.digests(source).Write(folder))
+	return errors.Join(writeJSON(filepath.Join(folder, "images.json"), r), r.digests(source).Write(folder))
 }
 
 func (r builtRelease) digests(source string) release.Digests {

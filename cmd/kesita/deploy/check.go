@@ -2,27 +2,11 @@ package deploy
 
 import (
 	"context"
-	"crypto/ed25519"
-	"fmt"
-	"io"
-	"maps"
-	"slices"
-	"strings"
-	"time"
+	"path/filepath"
 
 	"github.com/kesita/platform/cmd/kesita/release"
-	"github.com/kesita/platform/cmd/kesita/signature"
-	"github.com/kesita/platform/internal/variables"
 	"github.com/kesita/platform/worker/operator"
 )
-
-func signingKey(s *operator.Session) (ed25519.PrivateKey, error) {
-	key, err := signature.ParseKey(s.Getenv(variables.SigningKey))
-	if err != nil {
-		return nil, operator.Refused(fmt.Errorf("read %s: %w", variables.SigningKey, err))
-	}
-	return key, nil
-}
 
 type releaseSignCommand struct {
 	From   string `required:"" type:"path" placeholder:"DIR" help:"Folder that release build wrote. It gets evidence.json."`
@@ -54,9 +38,15 @@ type releaseCheckCommand struct {
 
 // Run implements kong's command.
 func (c releaseCheckCommand) Run(ctx context.Context, s *operator.Session) error {
-	trusted, err := signature.ParseTrusted(s.Getenv(variables.TrustedKeys))
+	root := c.Production
+	if root == "" {
+		if root = filepath.Join(c.Source, "environments/kubernetes/production"); !exists(filepath.Join(root, trustedFile)) {
+			root = filepath.Join(c.Source, "environments/production/workers")
+		}
+	}
+	trusted, _, err := trustedKeys(s, root)
 	if err != nil {
-		return operator.Refused(fmt.Errorf("read %s: %w", variables.TrustedKeys, err))
+		return operator.Refused(err)
 	}
 	tree := release.Tree{
 		Root: c.Source, Staging: c.Staging, Production: c.Production,
@@ -64,46 +54,4 @@ func (c releaseCheckCommand) Run(ctx context.Context, s *operator.Session) error
 	}.WithEarlierEvidence(c.EarlierEvidence...)
 	verdict, err := tree.Check(ctx, c.Registry, c.Plan, trusted)
 	return concludeRelease(s, verdict, err)
-}
-
-// concludeRelease shows a verdict, and ends with 1 if it has refusals.
-func concludeRelease(s *operator.Session, v release.Verdict, err error) error {
-	if err != nil {
-		return operator.Refused(err)
-	}
-	if err := s.Print(releaseVerdict(v)); err != nil || len(v.Refusals) == 0 {
-		return err
-	}
-	return operator.ExitStatus(operator.ExitFailedWork)
-}
-
-type releaseVerdict release.Verdict
-
-func (v releaseVerdict) WriteText(out io.Writer) {
-	for _, one := range v.Refusals {
-		_, _ = fmt.Fprintf(out, "refused\t%s\t%s\n", one.Rule, operator.Printable(one.Reason))
-	}
-	if len(v.Refusals) > 0 {
-		_, _ = fmt.Fprintln(out, "What to do about each: docs/release.md#rules")
-		return
-	}
-	e := v.Evidence
-	_, _ = fmt.Fprintf(out, "passed\t%d tests of %s, at %s\n", len(e.Passed), operator.Printable(shortRevision(e.Revision)), e.Finished.Format(time.RFC3339))
-	switch {
-	case e.Platform == release.PlatformKubernetes:
-		_, _ = fmt.Fprintf(out, "against\tKubernetes\nnamespace\t%s (%s)\n", operator.Printable(e.Namespace.Name), operator.Printable(e.Namespace.UID))
-	case e.Environment != "":
-		_, _ = fmt.Fprintln(out, "against\tnot recorded")
-	default:
-		_, _ = fmt.Fprintf(out, "against\t%s\ndatabase\t%s\n", operator.Printable(e.ResourceManager), operator.Printable(e.Database))
-	}
-	for _, name := range slices.Sorted(maps.Keys(e.Digests)) {
-		_, _ = fmt.Fprintf(out, "%s\t%s\n", name, e.Digests[name])
-	}
-}
-
-// shortRevision abbreviates a commit's hash, and keeps the mark of uncommitted changes.
-func shortRevision(revision string) string {
-	commit := strings.TrimSuffix(revision, "-dirty")
-	return fmt.Sprintf("%.12s%s", commit, revision[len(commit):])
 }

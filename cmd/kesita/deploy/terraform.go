@@ -18,14 +18,33 @@ import (
 // lockTimeout lets a plan wait for the apply of an earlier release.
 const lockTimeout = "30m"
 
+// terraformFor returns "tofu" if OpenTofu has initialised the first of the roots that has a lock file, or is all that is installed.
+// Otherwise it returns "terraform".
+func terraformFor(roots ...string) string {
+	if _, err := exec.LookPath("tofu"); err != nil {
+		return "terraform"
+	}
+	if _, err := exec.LookPath("terraform"); err != nil {
+		return "tofu"
+	}
+	for _, root := range roots {
+		if lock, err := os.ReadFile(filepath.Join(root, ".terraform.lock.hcl")); bytes.Contains(lock, []byte("opentofu")) {
+			return "tofu"
+		} else if err == nil {
+			break
+		}
+	}
+	return "terraform"
+}
+
 // initRoot runs terraform init in a root, whose backend may be configured in backend.hcl.
-func initRoot(ctx context.Context, folder string) (*tfexec.Terraform, error) {
+func initRoot(ctx context.Context, program, folder string) (*tfexec.Terraform, error) {
 	if os.Getenv("TF_WORKSPACE") != "" { // terraform-exec drops it, and would plan another workspace
 		return nil, errors.New("TF_WORKSPACE is not supported; unset it, and choose the workspace with terraform workspace select")
 	}
-	program, err := exec.LookPath("terraform")
+	program, err := exec.LookPath(program)
 	if err != nil {
-		return nil, fmt.Errorf("find Terraform: %w", err)
+		return nil, fmt.Errorf("find Terraform or OpenTofu: %w", err)
 	}
 	// Providers and provisioners must not inherit the key. SetEnv cannot remove it, because that refuses the user's TF_VAR_ variables.
 	if err := os.Unsetenv(variables.SigningKey); err != nil {
@@ -46,8 +65,8 @@ func initRoot(ctx context.Context, folder string) (*tfexec.Terraform, error) {
 }
 
 // planRoot saves a plan of a root in file, and returns the plan as text and as JSON. Terraform's warnings go to warnings.
-func planRoot(ctx context.Context, folder, file string, warnings io.Writer) (text string, document []byte, err error) {
-	terraform, err := initRoot(ctx, folder)
+func planRoot(ctx context.Context, program, folder, file string, warnings io.Writer) (text string, document []byte, err error) {
+	terraform, err := initRoot(ctx, program, folder)
 	if err != nil {
 		return "", nil, err
 	}
@@ -69,9 +88,4 @@ func planRoot(ctx context.Context, folder, file string, warnings io.Writer) (tex
 		return "", nil, fmt.Errorf("terraform show in %s: %w", folder, err)
 	}
 	return text, shown.Bytes(), nil
-}
-
-func exists(file string) bool {
-	_, err := os.Lstat(file)
-	return err == nil
 }

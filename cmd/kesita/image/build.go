@@ -12,6 +12,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -74,7 +75,7 @@ func Build(ctx context.Context, o Options) (map[string]Built, error) {
 
 // build writes the archive of one image, whose files are made in the folder root.
 func (o Options) build(ctx context.Context, recipe []instruction, program, mainPackage, root string) (Built, error) {
-	reference, err := name.NewTag("kesita/" + program + ":v" + strings.Trim(o.Source.Version, "()")) // "(devel)" is no tag
+	reference, err := name.NewTag("kesita/" + program + ":" + tagOf(o.Source.Version))
 	if err != nil {
 		return Built{}, err
 	}
@@ -113,6 +114,15 @@ func (o Options) build(ctx context.Context, recipe []instruction, program, mainP
 		return Built{}, fmt.Errorf("write archive: %w", err)
 	}
 	return Built{Digest: digest.String(), Reference: reference.String()}, nil
+}
+
+var notInTag = regexp.MustCompile(`[^\w.-]`)
+
+// tagOf makes an image's tag of a version such as (devel), api/v1.2.0 or v1.2.0+5.
+func tagOf(version string) string {
+	const longest = 128
+	tag := "v" + notInTag.ReplaceAllString(strings.Trim(version, "()"), "-")
+	return tag[:min(len(tag), longest)]
 }
 
 func archive(folder, program string) string { return filepath.Join(folder, program+".tar") }

@@ -9,23 +9,21 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"golang.org/x/mod/modfile"
 	"golang.org/x/mod/module"
+
+	"github.com/kesita/platform/cmd/kesita/internal/oci"
 )
 
 // ErrNoProgram says that a name is not that of a program which can become an image.
 var ErrNoProgram = errors.New("no program")
 
-// repositoryName matches what a registry accepts as one element of a repository's name.
-var repositoryName = regexp.MustCompile(`^[a-z0-9]+(([._]|__|-+)[a-z0-9]+)*$`)
-
 // checkName refuses a name that no repository can have. Such a name could also lead out of the folder of a build.
 func checkName(program string) error {
-	if !repositoryName.MatchString(program) {
+	if !oci.IsName(program) {
 		return fmt.Errorf("%w %q: the name of an image has lower-case letters and digits, with '-', '_' or '.' between them", ErrNoProgram, program)
 	}
 	return nil
@@ -46,7 +44,7 @@ func choosePrograms(folder string, names []string) (map[string]string, error) {
 	known := slices.Sorted(maps.Keys(all))
 	hint := "write one of " + strings.Join(known, ", ")
 	if len(all) == 0 {
-		hint = "it must be a main package in the root of a Go module, or in a folder of its cmd"
+		hint = "it must be a main package in the root of a Go module, or in a folder of its cmd; for any other, build the image yourself, and use kesita release stage"
 	}
 	if len(names) == 0 {
 		names = known

@@ -9,16 +9,15 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"strings"
 
-	"github.com/google/go-containerregistry/pkg/authn"
-	"github.com/google/go-containerregistry/pkg/name"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/layout"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/google/go-containerregistry/pkg/v1/validate"
+
+	"github.com/kesita/platform/cmd/kesita/internal/oci"
 )
 
 // Push brings built images from their folder to a registry, each by its digest into the repository of its program, and
@@ -27,7 +26,7 @@ import (
 //
 // Each image also gets the tag release-HEX, where HEX is its digest, because a registry's clean-up deletes images without a tag.
 func Push(ctx context.Context, folder string, built map[string]Built, registry string) (map[string]string, error) {
-	host, below, err := parseRegistry(registry)
+	host, below, err := oci.ParseRegistry(registry)
 	if err != nil {
 		return nil, err
 	}
@@ -40,8 +39,7 @@ func Push(ctx context.Context, folder string, built map[string]Built, registry s
 	pushed := map[string]string{}
 	for _, program := range slices.Sorted(maps.Keys(images)) {
 		to := host.Repo(below, program).Digest(built[program].Digest)
-		// Not sha256-HEX: the OCI specification reserves that tag for the list of an image's referrers.
-		if err := remote.Write(to.Tag("release-"+hash(to)), images[program], login(ctx)...); err != nil {
+		if err := remote.Write(oci.ReleaseTag(to), images[program], oci.Login(ctx)...); err != nil {
 			return nil, fmt.Errorf("push %s: %w", to, err)
 		}
 		pushed[program] = to.String()
@@ -50,21 +48,7 @@ func Push(ctx context.Context, folder string, built map[string]Built, registry s
 }
 
 // ErrRegistry says that a text does not name a registry.
-var ErrRegistry = errors.New("write HOST or HOST/PATH, in lower case and without https://")
-
-// parseRegistry splits HOST/PATH. The path may be missing.
-func parseRegistry(registry string) (host name.Registry, below string, err error) {
-	authority, below, hasPath := strings.Cut(strings.TrimSuffix(registry, "/"), "/")
-	host, err = name.NewRegistry(authority, name.StrictValidation)
-	if err != nil || hasPath && slices.ContainsFunc(strings.Split(below, "/"), func(part string) bool { return !repositoryName.MatchString(part) }) {
-		return name.Registry{}, "", fmt.Errorf("registry %q: %w", registry, ErrRegistry)
-	}
-	return host, below, nil
-}
-
-func login(ctx context.Context) []remote.Option {
-	return []remote.Option{remote.WithContext(ctx), remote.WithAuthFromKeychain(authn.DefaultKeychain)}
-}
+var ErrRegistry = oci.ErrRegistry
 
 // Program reads the program out of a built image.
 func Program(folder, program, digest string) (content []byte, err error) {

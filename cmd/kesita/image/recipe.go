@@ -16,6 +16,8 @@ import (
 	"strings"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+
+	"github.com/kesita/platform/cmd/kesita/internal/workspace"
 )
 
 //go:embed default.Dockerfile
@@ -25,6 +27,8 @@ var defaultRecipe []byte
 type instruction struct{ name, rest string }
 
 // readRecipe reads the Dockerfile of a source tree, or the default one if it has none. It refuses a line that follow would leave out.
+//
+// This reader is frozen. A team whose Dockerfile it refuses builds its own image.
 func (o Options) readRecipe() ([]instruction, error) {
 	text, err := os.ReadFile(filepath.Join(o.Source.Folder, "Dockerfile"))
 	if o.IgnoreDockerfile || errors.Is(err, fs.ErrNotExist) {
@@ -45,7 +49,8 @@ func (o Options) readRecipe() ([]instruction, error) {
 			name == "LABEL" && !strings.Contains(value, "="), name == "ENV" && !strings.ContainsAny(rest, ` "$`):
 			recipe = append(recipe, instruction{name, rest})
 		default:
-			return nil, fmt.Errorf("only an engine can follow this line of the Dockerfile: %s; with --ignore-dockerfile, the image holds only the static program", line)
+			return nil, fmt.Errorf("only an engine can follow this line of the Dockerfile: %s; build and push the image yourself, and use "+
+				"kesita release stage, or add --ignore-dockerfile for an image that holds only the static program", line)
 		}
 	}
 	return recipe, nil
@@ -78,12 +83,16 @@ func (o Options) follow(ctx context.Context, recipe []instruction, arguments map
 }
 
 func (o Options) run(ctx context.Context, script string, arguments map[string]string) error {
+	around, err := workspace.Of(o.Source.Folder)
+	if err != nil {
+		return err
+	}
 	system, architecture, _ := strings.Cut(o.Platform, "/")
 	command := exec.CommandContext(ctx, "sh", "-c", script)
 	command.Dir = o.Source.Folder
 	// Settings of this machine must not change what is compiled.
-	command.Env = append(os.Environ(), "GOOS="+system, "GOARCH="+architecture,
-		"GOFLAGS=", "GOEXPERIMENT=", "GOAMD64=", "GOARM64=", "GOFIPS140=", "GOWORK=off")
+	command.Env = append(command.Environ(), "GOOS="+system, "GOARCH="+architecture,
+		"GOFLAGS=", "GOEXPERIMENT=", "GOAMD64=", "GOARM64=", "GOFIPS140=", around.Setting())
 	for name, value := range arguments {
 		command.Env = append(command.Env, name+"="+value)
 	}

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/kesita/platform/cmd/kesita/internal/workspace"
 )
 
 // Source is a source tree and the names that its programs get.
@@ -23,7 +25,7 @@ type Source struct {
 // ReadSource asks git for the version and the revision that are not given. The revision is the last commit that changed
 // more than the files that a release and terraform init write, so that a commit of digests alone makes no other images; the
 // version is what git describe says of it. Other changes that are not committed add -dirty to both. A tree without git is
-// (devel), of an unknown revision.
+// (devel), of an unknown revision. The modules of a workspace and of replace directives count too, if they are in the same repository.
 func ReadSource(ctx context.Context, folder, version, revision string) (Source, error) {
 	git := func(args ...string) (string, error) {
 		command := exec.CommandContext(ctx, "git", args...)
@@ -31,9 +33,21 @@ func ReadSource(ctx context.Context, folder, version, revision string) (Source, 
 		out, err := command.Output()
 		return strings.TrimSpace(string(out)), err
 	}
+	around, err := workspace.Of(folder)
+	if err != nil {
+		return Source{}, err
+	}
+	if around.Listed {
+		around.Folders = append(around.Folders, around.File)
+	}
 	paths := []string{"."}
-	for _, written := range []string{"release.auto.tfvars.json", "evidence.json", "namespace.json", ".terraform.lock.hcl", ".release/**"} {
-		paths = append(paths, ":(exclude,glob)**/"+written)
+	for _, other := range around.Folders {
+		if _, err := git("ls-files", "--error-unmatch", "--", other); err == nil {
+			paths = append(paths, other)
+		}
+	}
+	for _, written := range []string{"release.auto.tfvars.json", "evidence.json", "namespace.json", "trusted-keys.pub", ".terraform.lock.hcl", ".release/**"} {
+		paths = append(paths, ":(top,exclude,glob)**/"+written)
 	}
 	last, err := git(append([]string{"log", "-1", "--format=%H %ct", "--"}, paths...)...)
 	if err != nil || last == "" {

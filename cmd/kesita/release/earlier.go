@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -42,14 +41,7 @@ func (r review) noteKept(address string, images []string) {
 }
 
 // checkKept requires of each kept image what its own release needed: evidence from staging, and a signature in the registry.
-func (v *Verdict) checkKept(ctx context.Context, tree Tree, gate evidenceGate, registry string, kept map[string]keptImage) error {
-	if len(kept) == 0 {
-		return nil
-	}
-	files, err := tree.allEvidence(ctx)
-	if err != nil {
-		return err
-	}
+func (v *Verdict) checkKept(ctx context.Context, files [][]byte, gate evidenceGate, registry string, kept map[string]keptImage) {
 	for _, address := range slices.Sorted(maps.Keys(kept)) {
 		one := kept[address]
 		if problem := gate.findEvidence(files, one); problem != "" {
@@ -58,7 +50,6 @@ func (v *Verdict) checkKept(ctx context.Context, tree Tree, gate evidenceGate, r
 			v.checkSigned(ctx, registry, one.name, one.digest, gate.trusted)
 		}
 	}
-	return nil
 }
 
 func (v *Verdict) checkSigned(ctx context.Context, registry, name, digest string, trusted signature.Trusted) {
@@ -83,8 +74,7 @@ func (g evidenceGate) findEvidence(files [][]byte, one keptImage) (problem strin
 	return problem
 }
 
-// allEvidence returns the files of WithEarlierEvidence, production's EvidenceFile, and each version of it that git has. A folder
-// outside a repository has no history.
+// allEvidence returns the files of WithEarlierEvidence, production's EvidenceFile, and each version of it that git has.
 func (t Tree) allEvidence(ctx context.Context) (files [][]byte, err error) {
 	for _, name := range *cmp.Or(t.earlierEvidence, &[]string{}) {
 		sealed, err := os.ReadFile(name)
@@ -96,16 +86,5 @@ func (t Tree) allEvidence(ctx context.Context) (files [][]byte, err error) {
 	if sealed, err := os.ReadFile(filepath.Join(t.Production, EvidenceFile)); err == nil {
 		files = append(files, sealed)
 	}
-	git := func(args ...string) ([]byte, error) {
-		command := exec.CommandContext(ctx, "git", args...)
-		command.Dir = t.Production
-		return command.Output()
-	}
-	commits, _ := git("log", "--full-history", "--format=%H", "--", EvidenceFile)
-	for commit := range strings.FieldsSeq(string(commits)) {
-		if sealed, err := git("show", commit+":./"+EvidenceFile); err == nil { // a commit may have deleted it
-			files = append(files, sealed)
-		}
-	}
-	return files, ctx.Err()
+	return append(files, history(ctx, t.Production, EvidenceFile)...), ctx.Err()
 }

@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"crypto/ed25519"
 	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/kesita/platform/cmd/kesita/signature"
@@ -63,6 +61,8 @@ type Evidence struct {
 	// Passed has every test of the suite; one that failed or did not run is false.
 	Passed   map[string]bool `json:"passed"`
 	Finished time.Time       `json:"finished"`
+	// StagingChecked says that the signer has found the tested deployment to be staging. Such evidence outlives that deployment.
+	StagingChecked bool `json:"staging_checked,omitempty"`
 }
 
 // Sign signs the report of make verify and writes the EvidenceFile into the folder of a build. It refuses a report of other images than
@@ -76,14 +76,31 @@ func Sign(report, folder string, key ed25519.PrivateKey) (Verdict, error) {
 	if err := read(&v.Evidence, report); err != nil {
 		return v, err
 	}
-	if v.checkResult(digests); len(v.Refusals) > 0 {
-		return v, nil
-	}
-	sealed, err := signature.Seal(key, evidenceType, v.Evidence)
-	if err != nil {
+	v, sealed, err := Tree{}.Sign(v.Evidence, digests, key)
+	if err != nil || len(v.Refusals) > 0 {
 		return v, err
 	}
-	return v, os.WriteFile(filepath.Join(folder, EvidenceFile), append(sealed, '\n'), 0o644)
+	return v, os.WriteFile(filepath.Join(folder, EvidenceFile), sealed, 0o644)
+}
+
+// Sign returns the content of the EvidenceFile for a report, unless the report is of other digests, has a test that did not pass, or
+// comes from another deployment than the root Staging names. If that root names none, the last rule is left to Check.
+func (t Tree) Sign(report Evidence, digests Digests, key ed25519.PrivateKey) (v Verdict, sealed []byte, err error) {
+	v = Verdict{Evidence: report, Refusals: []Refusal{}}
+	v.Evidence.StagingChecked = false // a report cannot vouch for itself
+	v.checkResult(digests)
+	if present, err := t.presentStaging(); t.Staging != "" && !errors.Is(err, fs.ErrNotExist) {
+		if err != nil {
+			return v, nil, err
+		}
+		v.checkStaging(present)
+		v.Evidence.StagingChecked = len(v.Refusals) == 0
+	}
+	if len(v.Refusals) > 0 {
+		return v, nil, nil
+	}
+	sealed, err = signature.Seal(key, evidenceType, v.Evidence)
+	return v, append(sealed, '\n'), err
 }
 
 // deployed returns the images of a release, without those that the evidence names as not deployed.
@@ -97,7 +114,7 @@ func (v *Verdict) deployed(digests Digests) Digests {
 
 func (v *Verdict) checkResult(digests Digests) {
 	if deployed := v.deployed(digests); len(deployed) == 0 || !maps.Equal(v.Evidence.Digests, deployed) {
-		v.refuse("evidence-digests", "the tests ran with %v, and the release is %v", v.Evidence.Digests, digests)
+		v.refuse("evidence-digests", "the tests ran with %s, and the release is %s", v.Evidence.Digests.list(), digests.list())
 	}
 	if len(v.Evidence.Passed) == 0 {
 		v.refuse("evidence-passed", "no test ran")
@@ -109,32 +126,18 @@ func (v *Verdict) checkResult(digests Digests) {
 	}
 }
 
-// staging is what staging's foundation.auto.tfvars.json says about the identity of that deployment.
-type staging struct {
-	Namespace Namespace
-	Database  struct {
-		ID string `json:"resource_id"`
-	}
-}
-
 // evidenceGate is what evidence must satisfy, whichever images it is about.
 type evidenceGate struct {
 	platform        string
-	staging         staging
+	stagings        []staging
 	trusted         signature.Trusted
 	acceptUnlocated bool
 }
 
-func (t Tree) gate(platform string, trusted signature.Trusted) (evidenceGate, error) {
-	var file struct{ Foundation staging }
-	err := read(&file, t.Staging, "foundation.auto.tfvars.json")
-	if _, missing := os.Stat(filepath.Join(t.Staging, NamespaceFile)); missing == nil && errors.Is(err, fs.ErrNotExist) {
-		err = read(&file.Foundation.Namespace, t.Staging, NamespaceFile)
-	}
-	if err != nil {
-		return evidenceGate{}, fmt.Errorf("find out which deployment is staging: %w", err)
-	}
-	return evidenceGate{platform, file.Foundation, trusted, t.AcceptUnlocatedEvidence}, nil
+// SignedByOthers says whether production's root has evidence that none of the keys has signed.
+func (t Tree) SignedByOthers(keys signature.Trusted) bool {
+	sealed, err := os.ReadFile(filepath.Join(t.Production, EvidenceFile))
+	return !errors.Is(err, fs.ErrNotExist) && !new(Verdict).openEvidence(evidenceGate{trusted: keys}, sealed)
 }
 
 // checkEvidence requires signed evidence that the digests passed in staging.
@@ -165,36 +168,8 @@ func (v *Verdict) openEvidence(gate evidenceGate, sealed []byte) (signed bool) {
 		v.refuse("evidence-staging", "the tests ran on %s, and the plan deploys to %s", tested, gate.platform)
 	case isFirst:
 		v.checkFirstFormatStaging(gate.acceptUnlocated)
-	case gate.platform == PlatformKubernetes:
-		v.checkKubernetesStaging(gate.staging.Namespace)
-	default:
-		v.checkAzureStaging(gate.staging.Database.ID)
+	case !v.Evidence.StagingChecked:
+		v.checkStaging(gate.stagings...)
 	}
 	return true
-}
-
-func (v *Verdict) checkAzureStaging(database string) {
-	azure := []string{"https://management.azure.com", "https://management.usgovcloudapi.net", "https://management.chinacloudapi.cn"}
-	switch e := v.Evidence; {
-	case !slices.Contains(azure, strings.TrimSuffix(e.ResourceManager, "/")):
-		v.refuse("evidence-staging", "the tests ran against %q, which is not Azure", e.ResourceManager)
-	case database == "" || group(e.Database) != group(database):
-		v.refuse("evidence-staging", "the tests ran on %q, and staging is %q", e.Database, group(database))
-	}
-}
-
-func (v *Verdict) checkKubernetesStaging(namespace Namespace) {
-	switch tested := v.Evidence.Namespace; {
-	case namespace.UID == "":
-		v.refuse("evidence-staging", "staging's foundation.auto.tfvars.json has no namespace.uid, which identifies its cluster")
-	case tested != namespace:
-		v.refuse("evidence-staging", "the tests ran in the namespace %q with the UID %q, and staging is %q with the UID %q",
-			tested.Name, tested.UID, namespace.Name, namespace.UID)
-	}
-}
-
-// group is the subscription and resource group of a resource ID. A restore makes a new server in the same group.
-func group(id string) string {
-	before, _, _ := strings.Cut(strings.ToLower(id), "/providers/")
-	return before
 }

@@ -50,9 +50,39 @@ func firstOf[Container any](containers []Container) (first Container) {
 
 // plan is a file that terraform show -json wrote.
 type plan struct {
-	file              string
-	Complete, Errored bool
-	Changes           []change `json:"resource_changes"`
+	file     string
+	Format   string `json:"format_version"`
+	Complete *bool
+	Errored  bool
+	Changes  []change `json:"resource_changes"`
+	Prior    struct {
+		Values struct {
+			Root stateModule `json:"root_module"`
+		}
+	} `json:"prior_state"`
+}
+
+// stateModule has the resources that a module has before the apply.
+type stateModule struct {
+	Resources []struct{ Address, Mode string }
+	Children  []stateModule `json:"child_modules"`
+}
+
+// isComplete says whether a plan was made without -target. OpenTofu does not record that, but such a plan leaves out some resources of the state.
+func (p plan) isComplete() bool {
+	if p.Complete != nil {
+		return *p.Complete
+	}
+	return p.Format != "" && len(p.Changes) > 0 && p.covers(p.Prior.Values.Root)
+}
+
+func (p plan) covers(module stateModule) bool {
+	for _, resource := range module.Resources {
+		if resource.Mode == "managed" && !slices.ContainsFunc(p.Changes, func(c change) bool { return c.Address == resource.Address }) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(module.Children, func(child stateModule) bool { return !p.covers(child) })
 }
 
 func readPlans(files []string) ([]plan, error) {
@@ -97,25 +127,26 @@ type review struct {
 	*Verdict
 	platform string
 	digests  Digests
-	// workers counts the services' apps or Deployments by their image, and helpers the jobs and
-	// consoles. needWorker counts the workers that the plan removes or only keeps for
-	// earlier work, and the replay checks.
-	workers, needWorker, helpers map[string]int
+	// workers counts the services' apps or Deployments by their image. needWorker counts the workers that the plan removes or only keeps
+	// for earlier work, and the replay checks.
+	workers, needWorker map[string]int
+	// running are the images that the workers have before the apply.
+	running Digests
 	// kept are the images of the workers that are kept for earlier work, by their address.
 	kept map[string]keptImage
 	// alerts counts rules by their name in the catalogue.
 	alerts map[string]int
 }
 
-// checkPlans returns the images of earlier versions, which the caller must check.
-func (v *Verdict) checkPlans(tree Tree, platform string, digests Digests, plans []plan) (map[string]keptImage, error) {
+// checkPlans leaves the images of earlier versions to its caller.
+func (v *Verdict) checkPlans(tree Tree, platform string, digests Digests, plans []plan) (review, error) {
 	r := review{
 		Verdict: v, platform: platform, digests: digests, kept: map[string]keptImage{},
-		workers: map[string]int{}, needWorker: map[string]int{}, helpers: map[string]int{}, alerts: map[string]int{},
+		workers: map[string]int{}, needWorker: map[string]int{}, running: Digests{}, alerts: map[string]int{},
 	}
 	cluster := &kubernetesReview{review: r, scaled: map[deploymentName]string{}}
 	for _, p := range plans {
-		if !p.Complete || p.Errored {
+		if !p.isComplete() || p.Errored {
 			v.refuse("plan-complete", "%s is no plan of a whole configuration", p.file)
 		}
 		for _, c := range p.Changes {
@@ -126,8 +157,9 @@ func (v *Verdict) checkPlans(tree Tree, platform string, digests Digests, plans 
 				continue
 			}
 			r.checkNotDeployed(c)
+			r.noteRunning(c)
 			if err := errors.Join(r.azureChange(c), cluster.change(c)); err != nil {
-				return nil, fmt.Errorf("read %s in %s: %w", c.Address, p.file, err)
+				return r, fmt.Errorf("read %s in %s: %w", c.Address, p.file, err)
 			}
 		}
 	}
@@ -135,7 +167,7 @@ func (v *Verdict) checkPlans(tree Tree, platform string, digests Digests, plans 
 	cluster.checkBudgets()
 	cluster.checkConsole()
 	r.checkImagesRun()
-	return r.kept, r.checkAlerts(tree)
+	return r, r.checkAlerts(tree)
 }
 
 // holdsData says whether a type of resource is a PostgreSQL server or database. Workers on Kubernetes
@@ -195,7 +227,6 @@ func runsService(image string, args []string) bool {
 // noteHelper checks the images of a job or a console. The replay check runs a worker's image, so that worker must be in the plan too.
 func (r review) noteHelper(address string, images, args []string, environment []variable) {
 	name := r.checkImages(address, images)
-	r.helpers[name]++
 	if slices.Index(args, "replay") == 0 || slices.Contains(environment, variable{variables.ReplayMode, string(variables.Gate)}) {
 		r.needWorker[name]++
 	}
@@ -210,12 +241,11 @@ func (r review) checkProbes(address, startup, liveness, readiness string) {
 	}
 }
 
-// checkImagesRun refuses plans that lack a worker of the release.
+// checkImagesRun refuses plans that take away the workers of an image of the release, or that have no worker at all. The release may
+// have other images too, such as that of a service which so far runs only in staging.
 func (r review) checkImagesRun() {
 	for _, name := range slices.Sorted(maps.Keys(r.digests)) {
-		accountedFor := r.helpers[name] > 0 || slices.Contains(r.Evidence.NotDeployed, name)
-		needsNoWorker := name == tool || accountedFor && r.needWorker[name] == 0
-		if r.workers[name] == 0 && !needsNoWorker {
+		if name != tool && r.workers[name] == 0 && (r.needWorker[name] > 0 || len(r.workers) == 0) {
 			r.refuse("plan-replicas", "no app would run %s", name)
 		}
 	}

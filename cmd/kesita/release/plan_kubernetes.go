@@ -161,7 +161,7 @@ func (r *kubernetesReview) workload(c change, kind string) error {
 
 // isOurs says whether the modules made a workload, or it runs an image of the release. A plan may have
 // others, such as a proxy.
-func (r *kubernetesReview) isOurs(o *kubernetesObject) bool {
+func (r review) isOurs(o *kubernetesObject) bool {
 	return o.pod().Metadata[0].Labels["app.kubernetes.io/part-of"] == "kesita" ||
 		slices.ContainsFunc(o.images(), func(image string) bool { return r.digests[imageName(image)] != "" })
 }

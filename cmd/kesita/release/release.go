@@ -51,11 +51,21 @@ func (d Digests) Write(folder string) error {
 	return os.WriteFile(filepath.Join(folder, File), append(text, '\n'), 0o644)
 }
 
+func (d Digests) list() string {
+	var images []string
+	for _, name := range slices.Sorted(maps.Keys(d)) {
+		images = append(images, name+"@"+d[name])
+	}
+	return cmp.Or(strings.Join(images, ", "), "no image")
+}
+
 // Verdict is what Check found. A release without refusals may be applied.
 type Verdict struct {
 	// Evidence is empty unless a trusted key signed it.
 	Evidence Evidence  `json:"evidence"`
 	Refusals []Refusal `json:"refusals"`
+	// Replacements are set by a Check without refusals.
+	Replacements []Replacement `json:"replacements,omitempty"`
 }
 
 // Refusal is one breach of a rule of docs/release.md.
@@ -113,19 +123,27 @@ func (t Tree) Check(ctx context.Context, registry string, plans []string, truste
 	if err != nil {
 		return v, err
 	}
-	gate, err := t.gate(platform, trusted)
+	stagings, err := t.allStagings(ctx)
 	if err != nil {
 		return v, err
 	}
+	gate := evidenceGate{platform, stagings, trusted, t.AcceptUnlocatedEvidence}
 	v.checkEvidence(t, gate, digests)
 	for _, name := range slices.Sorted(maps.Keys(v.deployed(digests))) {
 		v.checkSigned(ctx, registry, name, digests[name], trusted)
 	}
-	kept, err := v.checkPlans(t, platform, digests, planned)
-	if err == nil {
-		err = v.checkKept(ctx, t, gate, registry, kept)
+	reviewed, err := v.checkPlans(t, platform, digests, planned)
+	if err != nil {
+		return v, err
 	}
-	return v, err
+	earlier, err := t.allEvidence(ctx)
+	if err != nil {
+		return v, err
+	}
+	if v.checkKept(ctx, earlier, gate, registry, reviewed.kept); len(v.Refusals) == 0 {
+		v.Replacements = reviewed.replacements(ctx, registry, gate, earlier)
+	}
+	return v, nil
 }
 
 func (t Tree) defaultFolder(platform, environment string) string {

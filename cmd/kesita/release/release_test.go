@@ -99,7 +99,9 @@ func TestCheck_JudgesThePlanOfAnyService(t *testing.T) {
 	}{
 		"OneImageAsWorkerMigrationAndConsole": {[]string{"shop"}, []object{app("shop"), job("shop"), app("shop", "console"), alert()}, nil},
 		"AnImageThatOnlyMigrates":             {[]string{"shop", "schema"}, []object{app("shop"), job("schema"), alert()}, nil},
-		"AnImageThatNothingRuns":              {[]string{"shop", "mailer"}, []object{app("shop"), alert()}, []string{"plan-replicas"}},
+		"AServiceThatRunsOnlyInStaging":       {[]string{"shop", "mailer"}, []object{app("shop"), alert()}, nil},
+		"ARemovedServiceOfTheRelease":         {[]string{"shop", "mailer"}, []object{app("shop"), deletedWorker("mailer"), alert()}, []string{"plan-replicas"}},
+		"NoWorkerAtAll":                       {[]string{"shop"}, []object{alert()}, []string{"plan-replicas"}},
 		"ADeletedWorkerWhoseImageStillHelps":  {[]string{"shop"}, []object{deletedWorker("shop"), app("shop", "console"), alert()}, []string{"plan-replicas"}},
 		"AnEarlierVersionWithoutEvidence":     {[]string{"shop"}, []object{app("shop"), earlier("shop"), alert()}, []string{"plan-digests"}},
 		"OnlyAnEarlierVersion":                {[]string{"shop"}, []object{earlier("shop"), job("shop"), alert()}, []string{"plan-replicas", "plan-digests"}},

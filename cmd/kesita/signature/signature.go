@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // ErrUntrusted says that no trusted key signed a document as it is.
@@ -20,29 +21,32 @@ type Trusted []ed25519.PublicKey
 
 // ParseKey reads a private key in PEM. Its error shows nothing of the text.
 func ParseKey(text string) (ed25519.PrivateKey, error) {
-	if block, _ := pem.Decode([]byte(text)); block != nil {
+	if block, _ := pem.Decode(withoutMark(text)); block != nil {
 		parsed, _ := x509.ParsePKCS8PrivateKey(block.Bytes)
 		if key, is := parsed.(ed25519.PrivateKey); is {
 			return key, nil
 		}
 	}
-	return nil, errors.New("no private Ed25519 key in PEM; openssl genpkey -algorithm ed25519 makes one")
+	return nil, errors.New("no private Ed25519 key in PEM; kesita release key makes one")
 }
 
 // ParseTrusted reads the public keys of a text in PEM. It is an error if there is none.
 func ParseTrusted(text string) (Trusted, error) {
 	var keys Trusted
-	for block, rest := pem.Decode([]byte(text)); block != nil; block, rest = pem.Decode(rest) {
+	for block, rest := pem.Decode(withoutMark(text)); block != nil; block, rest = pem.Decode(rest) {
 		parsed, _ := x509.ParsePKIXPublicKey(block.Bytes)
 		if key, is := parsed.(ed25519.PublicKey); is {
 			keys = append(keys, key)
 		}
 	}
 	if len(keys) == 0 {
-		return nil, errors.New("no public Ed25519 key in PEM; openssl pkey -pubout writes that of a private one")
+		return nil, errors.New("no public Ed25519 key in PEM; kesita release key writes that of a private one")
 	}
 	return keys, nil
 }
+
+// withoutMark removes the byte order mark of some editors, which would hide the first key.
+func withoutMark(text string) []byte { return []byte(strings.TrimPrefix(text, "\ufeff")) }
 
 type envelope struct {
 	Type       string `json:"payloadType"`

@@ -88,7 +88,7 @@ func (p *pipeline) keepEarlierVersion(t *testing.T, digest string) {
 		{"ADigestWithoutEvidence", "plan-digests", `kept '.after.spec[0].template[0].spec[0].container[0].image |= .[:-64] + "a" * 64'`},
 		{"NoHistory", "plan-digests", withoutHistory},
 		{"ButNotWithTheFile", "", withoutHistory + `set -- --earlier-evidence first.json`},
-		{"EvidenceOfAnotherCluster", "plan-digests", `edit ` + kubernetesStaging + `/foundation.auto.tfvars.json '.foundation.namespace.uid = "new"'; report '.namespace.uid = "new"'`},
+		{"ButNotAfterStagingWasCreatedAnew", "", `edit ` + kubernetesStaging + `/foundation.auto.tfvars.json '.foundation.namespace.uid = "new"'; report '.namespace.uid = "new"'`},
 		{"OneReplica", "plan-replicas", `kept '.after.spec[0].replicas = "1"'`},
 		{"OnlyTheEarlierVersion", "plan-replicas", `edit plan.json 'del(.resource_changes[] | select(.address | test("product.*deployment_v1.this")))'`},
 		{"ButNotItsRemoval", "", `remove deployment_v1.earlier`},

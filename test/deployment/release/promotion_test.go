@@ -150,7 +150,7 @@ func (p *pipeline) refusals(t *testing.T, folder string) {
 		{"OneReplica", "plan-replicas", `app '.min_replicas = 1'`},
 		{"AnUnknownMaximum", "plan-replicas", `app 'del(.max_replicas)'`},
 		{"AReplacedWorker", "plan-replicas", `plan 'corpus.*container_app[.]' '.change.actions = ["delete", "create"]'`},
-		{"ADeletedWorker", "plan-replicas", `plan 'corpus.*container_app[.]' '.change = {actions: ["delete"], after: null}'`},
+		{"ADeletedWorker", "plan-replicas", `plan 'corpus.*container_app[.]' '.change = {actions: ["delete"], before: .change.before, after: null}'`},
 		{"NoLivenessProbe", "plan-probes", `app '.container[0].liveness_probe = []'`},
 		{"OneProbeForTwo", "plan-probes", `app '.container[0] |= (.liveness_probe = .readiness_probe)'`},
 		{"AWorkerOfAnotherRelease", "plan-digests", `plan 'corpus.*container_app[.]' '.change.after = .change.before'`},
