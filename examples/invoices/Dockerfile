@@ -1,7 +1,6 @@
 # The image of this service: docker build --tag invoices .
 #
-# kesita release build follows this file without a container engine, and refuses a line that only an engine can follow. While go.mod
-# replaces a module by a folder outside of this one, run go mod vendor before docker build.
+# While go.mod replaces a module by a folder outside of this one, run go mod vendor before docker build.
 ARG BUILDER=docker.io/library/golang:1.26.8-bookworm@sha256:f4191582e1522dfc5980a6bdc0309a756f9697f3e7d0f199c7e26fc82ab324fd
 ARG PROGRAM=invoices
 ARG PACKAGE=.

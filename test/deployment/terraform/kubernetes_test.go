@@ -95,7 +95,7 @@ func TestKubernetes_TheExamplesPlanFromNothing(t *testing.T) {
 			b, folder := newBench(t), "examples/"+name+"/deploy/staging"
 			b.write(t, folder+"/context_override.tf", `provider "kubernetes" { config_context = null }`) // there is no kubeconfig
 			plan := b.plan(t, folder, releaseOf(name),
-				fmt.Sprintf(`-var=secrets={ administrator = "a", "%s/%s" = "b" }`, name, c.secret))
+				fmt.Sprintf(`-var=secrets={"administrator": "a${b", "%s/%s": "c%%{d"}`, name, c.secret))
 			workers := name + "-" + name
 			assert.Equal(t, map[string]string{
 				workers: name, workers + "-migration": c.migration, workers + "-replay-check": c.check, name + "-console": name + " console --address :8080",

@@ -21,6 +21,8 @@ type pin struct {
 	repository, ref string
 	// folder is set instead of ref if go.mod replaces Kesita by a clone. It is relative to the module's root.
 	folder string
+	// required is the version that go.mod requires, and used is what it replaces that by, or the same.
+	required, used module.Version
 }
 
 func readPin(root string) (pin, error) {
@@ -32,7 +34,8 @@ func readPin(root string) (pin, error) {
 	if err != nil {
 		return pin{}, err
 	}
-	used := usedVersion(file)
+	required, used := versions(file)
+	ref := used.Version
 	switch {
 	case used.Path == "":
 		return pin{}, errors.New("go.mod does not require Kesita; run go get -tool " + kesitaModule + "/worker/operator/kesita")
@@ -41,16 +44,15 @@ func readPin(root string) (pin, error) {
 		if filepath.IsAbs(used.Path) {
 			used.Path, err = relativeTo(root, used.Path)
 		}
-		return pin{repository: kesitaModule, folder: filepath.ToSlash(used.Path)}, err
+		return pin{repository: kesitaModule, folder: filepath.ToSlash(used.Path), required: required}, err
 	case module.IsPseudoVersion(used.Version):
-		used.Version, err = module.PseudoVersionRev(used.Version)
+		ref, err = module.PseudoVersionRev(used.Version)
 	}
-	return pin{repository: strings.TrimSuffix(used.Path, ".git"), ref: used.Version}, err
+	return pin{repository: strings.TrimSuffix(used.Path, ".git"), ref: ref, required: required, used: used}, err
 }
 
-// usedVersion returns the required version of Kesita, or what replaces it.
-func usedVersion(file *modfile.File) (used module.Version) {
-	var required module.Version
+// versions returns the required version of Kesita, and the one that is used after replacements.
+func versions(file *modfile.File) (required, used module.Version) {
 	for _, one := range file.Require {
 		if one.Mod.Path == kesitaModule {
 			required, used = one.Mod, one.Mod
@@ -58,13 +60,13 @@ func usedVersion(file *modfile.File) (used module.Version) {
 	}
 	for _, one := range file.Replace {
 		if one.Old == required {
-			return one.New
+			return required, one.New
 		}
 		if one.Old == (module.Version{Path: required.Path}) {
 			used = one.New
 		}
 	}
-	return used
+	return required, used
 }
 
 func relativeTo(root, target string) (string, error) {
@@ -78,13 +80,29 @@ func relativeTo(root, target string) (string, error) {
 	return filepath.Rel(root, target)
 }
 
-// Source returns the source of one of Kesita's Terraform modules, for a root in deploy/ENVIRONMENT.
-func (p pin) Source(name string) string {
+// Source returns the source of one of Kesita's Terraform modules, for a root in a folder of the Go module.
+func (p pin) Source(root, name string) string {
 	if p.folder != "" {
-		return path.Join("../..", p.folder, name)
+		return path.Join(up(root), p.folder, name)
 	}
 	return "git::https://" + p.repository + ".git//" + name + "?ref=" + p.ref
 }
+
+// Directives returns the lines with which a go.mod in a folder of the Go module uses the same Kesita.
+func (p pin) Directives(folder string) string {
+	require := "require " + kesitaModule + " " + p.required.Version
+	replace := "\n\nreplace " + kesitaModule + " => "
+	switch {
+	case p.folder != "":
+		return require + replace + modfile.AutoQuote(p.Source(folder, ""))
+	case p.used != p.required:
+		return require + replace + p.used.Path + " " + p.used.Version
+	}
+	return require
+}
+
+// up returns the way from a folder back to the root of the Go module.
+func up(folder string) string { return ".." + strings.Repeat("/..", strings.Count(folder, "/")) }
 
 // Page returns the address at which a browser shows a file of Kesita's repository.
 func (p pin) Page(name string) string {
@@ -96,10 +114,12 @@ func (p pin) Page(name string) string {
 
 var pinnedSource = regexp.MustCompile(`//(?:infra/\w+|modules/kubernetes_foundation)\?ref=([^"&]+)`)
 
-// PinDiffers reports whether the main.tf of a Terraform root pins Kesita's modules to another ref than the go.mod of a module, and
+// PinDiffers reports whether the main.tf or go.mod of a Terraform root pins Kesita to another ref than the go.mod of a module, and
 // returns the ref of go.mod. It reports false where it cannot tell.
 func PinDiffers(moduleRoot, terraformRoot string) (ref string, differs bool) {
 	wanted, _ := readPin(moduleRoot)
+	ofTest, _ := readPin(terraformRoot)
+	differs = ofTest.ref != "" && ofTest.ref != wanted.ref
 	text, _ := os.ReadFile(filepath.Join(terraformRoot, "main.tf"))
 	for _, found := range pinnedSource.FindAllStringSubmatch(string(text), -1) {
 		const fullHash = 40

@@ -24,8 +24,22 @@ type deployment struct {
 	Values
 	Kesita  pin
 	Service string
-	// Build is the command that builds the image.
-	Build string
+	// Folder has the roots staging and production.
+	Folder string
+	// ownImage says that the team builds the image itself, and inWorkspace that a go.work is above the module.
+	ownImage, inWorkspace bool
+}
+
+// BuildCommands returns the shell commands that build and push the image, and make it staging's release.
+func (d deployment) BuildCommands(registry, tag string) []string {
+	platform, to := " --platform linux/"+cmp.Or(d.Architecture, "amd64"), " --to "+d.Folder+"/staging"
+	if !d.ownImage {
+		return []string{"go tool kesita release build " + d.Program + platform + " --registry " + registry + to}
+	}
+	return []string{
+		"IMAGE=" + registry + "/" + d.Program + ":" + tag,
+		"docker build" + platform + ` --tag "$IMAGE" .`, `docker push "$IMAGE"`, `go tool kesita release stage "$IMAGE"` + to,
+	}
 }
 
 // Name is that of the installation: the service's, as Kubernetes accepts it. It is cut where a long schema needs the room.
@@ -37,13 +51,13 @@ func (d deployment) Name() string {
 // environment is what the templates of one Terraform root see. Its Values are those of that environment.
 type environment struct {
 	deployment
-	Environment, DatabasePort, Database string
-	// Login is set if the login and the database exist already.
-	Login string
+	Environment, Root, DatabasePort string
+	// Login and Database are set if they exist already.
+	Login, Database string
 }
 
 func (d deployment) environment(name string) environment {
-	e := environment{deployment: d, Environment: name, Database: d.Service + "_" + name}
+	e := environment{deployment: d, Environment: name, Root: d.Folder + "/" + name}
 	if name == "production" {
 		e.Context = cmp.Or(d.ProductionContext, d.Context)
 		e.DatabaseHost = cmp.Or(d.ProductionDatabaseHost, d.DatabaseHost)
@@ -71,10 +85,13 @@ func (e environment) SecretValues() string {
 // render returns the content of each file, by its path in the module.
 func (d deployment) render() (files map[string][]byte, err error) {
 	staging, production := d.environment("staging"), d.environment("production")
-	wanted := map[string]environment{workflowFile: staging, "deploy/staging/staging_test.go": staging}
+	wanted := map[string]environment{staging.Root + "/staging_test.go": staging, staging.Root + "/go.mod": staging}
+	if d.inWorkspace {
+		wanted[staging.Root+"/go.work"] = staging
+	}
 	files = map[string][]byte{}
 	for _, e := range []environment{staging, production} {
-		folder := "deploy/" + e.Environment + "/"
+		folder := e.Root + "/"
 		for _, name := range []string{"main.tf", "variables.tf", "outputs.tf", "versions.tf", ".gitignore"} {
 			wanted[folder+name] = e
 		}
@@ -92,14 +109,17 @@ func (d deployment) render() (files map[string][]byte, err error) {
 			return nil, fmt.Errorf("make %s: %w", name, err)
 		}
 	}
-	return files, nil
+	files[d.workflowFile()], err = staging.fill("kesita.yml")
+	return files, err
 }
 
 // fill executes the template of a file, and formats the result.
 func (e environment) fill(file string) ([]byte, error) {
 	name := strings.TrimPrefix(file, ".") + ".tmpl"
 	quoting := template.FuncMap{
-		"hcl":   func(text string) string { return string(hclwrite.TokensForValue(cty.StringVal(text)).Bytes()) },
+		"hcl":   hclString,
+		"list":  hclList,
+		"up":    up,
 		"shell": func(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" },
 	}
 	// Braces would clash with the expressions of GitHub.
@@ -119,6 +139,18 @@ func (e environment) fill(file string) ([]byte, error) {
 	default:
 		return text.Bytes(), nil
 	}
+}
+
+func hclString(text string) string {
+	return string(hclwrite.TokensForValue(cty.StringVal(text)).Bytes())
+}
+
+func hclList(texts []string) string {
+	var quoted []string
+	for _, text := range texts {
+		quoted = append(quoted, hclString(text))
+	}
+	return "[" + strings.Join(quoted, ", ") + "]"
 }
 
 // readCertificates returns only the certificates of a PEM file, so that a private key beside them is not committed.

@@ -14,9 +14,8 @@ import (
 	"strings"
 
 	"github.com/kesita/platform/cmd/kesita/image"
+	"github.com/kesita/platform/cmd/kesita/internal/workspace"
 )
-
-const workflowFile = ".github/workflows/kesita.yml"
 
 // Result is what Write has done.
 type Result struct {
@@ -38,25 +37,30 @@ func Write(root string, values Values) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	around, err := workspace.Of(root)
+	if err != nil {
+		return Result{}, err
+	}
+	// release build follows only a Dockerfile that has this line.
+	recipe, err := os.ReadFile(filepath.Join(root, "Dockerfile"))
+	ownImage := values.Image != "" || err == nil && !bytes.Contains(recipe, []byte("COPY --from=build /image /"))
 	if err := values.check(programs); err != nil {
 		return Result{}, err
 	}
 	values.Program, values.Secret = values.program(programs), slices.Compact(slices.Sorted(slices.Values(values.Secret)))
-	d := deployment{Values: values, Kesita: kesita, Service: values.service(), Build: "go tool kesita release build " + values.Program}
-	warnings := findObstacles(root, values)
-	if recipe, err := os.ReadFile(filepath.Join(root, "Dockerfile")); err == nil && !bytes.Contains(recipe, []byte("${IMAGE}")) {
-		d.Build += " --ignore-dockerfile"
-		warnings = append(warnings, "your Dockerfile needs a container engine, so build with --ignore-dockerfile. The image then holds only the static program")
-	}
+	d := deployment{Values: values, Kesita: kesita, Service: values.service(), ownImage: ownImage, inWorkspace: around.File != ""}
+	d.Folder = folderOf(root, d.Name())
 	files, err := d.render()
 	if err != nil {
 		return Result{}, err
 	}
-	next := []string{
-		"export TF_VAR_secrets='" + d.environment("staging").SecretValues() + "'",
-		d.Build + " --registry " + values.Registry + " --to deploy/staging", "terraform -chdir=deploy/staging init", "terraform -chdir=deploy/staging apply",
-	}
-	return Result{Files: slices.Sorted(maps.Keys(files)), Next: next, Warnings: warnings}, create(root, files)
+	staging := d.environment("staging")
+	next := slices.Concat(
+		[]string{"go -C " + staging.Root + " mod tidy", "export TF_VAR_secrets='" + staging.SecretValues() + "'"},
+		d.BuildCommands(values.Registry, "$(git rev-parse HEAD)"),
+		[]string{"terraform -chdir=" + staging.Root + " init", "terraform -chdir=" + staging.Root + " apply"},
+	)
+	return Result{Files: slices.Sorted(maps.Keys(files)), Next: next, Warnings: d.findObstacles(root)}, create(root, files)
 }
 
 func create(root string, files map[string][]byte) error {
@@ -81,16 +85,22 @@ func create(root string, files map[string][]byte) error {
 }
 
 // findObstacles returns what the team must still change in its repository.
-func findObstacles(root string, values Values) []string {
+func (d deployment) findObstacles(root string) []string {
 	warnings := []string{}
 	switch {
-	case values.Adopted != "" && !sourceContains(root, ".HandleCommands("):
+	case d.Adopted != "" && !sourceContains(root, ".HandleCommands("):
 		warnings = append(warnings, "call operator.HandleCommands first in main, or the image cannot run the migration and the console")
-	case values.Schema != "" && !sourceContains(root, "operator.Commands("):
+	case d.Schema != "" && !sourceContains(root, "operator.Commands("):
 		warnings = append(warnings, "set Commands of your app.Service to operator.Commands(), or the image cannot run the console")
 	}
 	if _, err := os.Lstat(filepath.Join(root, ".git")); err != nil {
-		warnings = append(warnings, "this folder is not the root of a git repository. GitHub finds "+workflowFile+" only there; if you move it, adjust its paths")
+		warnings = append(warnings, "this folder is not the root of a git repository. GitHub finds "+d.workflowFile()+" only there; if you move it, adjust its paths")
+	}
+	if d.Folder != firstFolder {
+		warnings = append(warnings, firstFolder+" has another application, so give release key and release promote --production "+d.Folder+"/production")
+	}
+	if d.Folder != firstFolder && d.ownImage {
+		warnings = append(warnings, "check that docker build, here and in "+d.workflowFile()+", uses the Dockerfile of this application")
 	}
 	return warnings
 }

@@ -38,7 +38,7 @@ func newModule(t *testing.T, name, directives string) string {
 func invoices() scaffold.Values {
 	return scaffold.Values{
 		Schema: "invoices", Secret: []string{"MAIL_URL"}, Workflow: "remind", Input: `"{id}"`,
-		Context: "example", Registry: "registry.example.com/acme", DatabaseHost: "postgres.example.com", Administrator: "postgres", Connections: 400,
+		Context: "example", Registry: "registry.example.com/acme", DatabaseHost: "postgres.example.com", Administrator: "postgres", Connections: 220,
 		Prometheus: "https://prometheus.example.com",
 	}
 }
@@ -72,11 +72,11 @@ func TestWrite_PinsTheModulesToTheKesitaOfGoMod(t *testing.T) {
 	t.Parallel()
 	const replace = required + "replace github.com/kesita/platform "
 	for directives, source := range map[string]string{
-		required: "git::https://github.com/kesita/platform.git//infra/kubernetes?ref=0123456789ab",
-		"require github.com/kesita/platform v1.2.0\r\n":       "git::https://github.com/kesita/platform.git//infra/kubernetes?ref=v1.2.0",
-		replace + "=> git.example.com/acme/kesita.git v1.3.0": "git::https://git.example.com/acme/kesita.git//infra/kubernetes?ref=v1.3.0",
-		replace + "v1.0.0 => ../unused":                       "git::https://github.com/kesita/platform.git//infra/kubernetes?ref=0123456789ab",
-		replace + "=> ../kesita":                              "../../../kesita/infra/kubernetes",
+		required: "git::https://github.com/kesita/platform.git//infra/application?ref=0123456789ab",
+		"require github.com/kesita/platform v1.2.0\r\n":       "git::https://github.com/kesita/platform.git//infra/application?ref=v1.2.0",
+		replace + "=> git.example.com/acme/kesita.git v1.3.0": "git::https://git.example.com/acme/kesita.git//infra/application?ref=v1.3.0",
+		replace + "v1.0.0 => ../unused":                       "git::https://github.com/kesita/platform.git//infra/application?ref=0123456789ab",
+		replace + "=> ../kesita":                              "../../../kesita/infra/application",
 	} {
 		root := newModule(t, "shop", directives)
 		_, err := scaffold.Write(root, shop())
@@ -139,10 +139,55 @@ func TestWrite_QuotesValuesAndCopiesNoPrivateKey(t *testing.T) {
 	_, problems := hclsyntax.ParseConfig([]byte(main), "main.tf", hcl.InitialPos)
 	require.Empty(t, problems)
 	require.Contains(t, main, `"Acme \"Shop\" $${x}"`)
-	require.Contains(t, main, `"acme-shop-x-production"`)
+	require.Contains(t, main, `"acme-shop-x"`)
 	require.Contains(t, read(t, root, "deploy/production/versions.tf"), `"live"`)
 	require.NotContains(t, read(t, root, "deploy/staging/versions.tf"), `"live"`)
 	require.Equal(t, certificate, read(t, root, "deploy/production/database-ca.crt"))
 	require.Contains(t, result.Warnings[0], "operator.HandleCommands")
-	require.Contains(t, read(t, root, ".github/workflows/kesita.yml"), "build shop --ignore-dockerfile")
+	require.Contains(t, read(t, root, ".github/workflows/kesita.yml"), `release stage "$IMAGE"`)
+}
+
+func TestWrite_GivesASecondApplicationItsOwnFolderAndWorkflow(t *testing.T) {
+	t.Parallel()
+	root := newModule(t, "shop", required+"replace github.com/kesita/platform => ../kesita\n")
+	write(t, "package main\n", root, "cmd/invoices/main.go")
+	for _, values := range []scaffold.Values{shop(), invoices(), shop(), invoices()} {
+		_, err := scaffold.Write(root, values)
+		require.NoError(t, err)
+	}
+	require.NoDirExists(t, root+"/deploy/shop")
+	require.Contains(t, read(t, root, "deploy/invoices/production/main.tf"), `"../../../../kesita/infra/application"`)
+	require.Contains(t, read(t, root, "deploy/invoices/staging/go.mod"), "=> ../../../../kesita\n")
+	require.Contains(t, read(t, root, "deploy/invoices/staging/staging_test.go"), `"../../../.release/report.json"`)
+	workflow := read(t, root, ".github/workflows/kesita-invoices.yml")
+	require.Contains(t, workflow, "refs/heads/kesita-invoices-release")
+	require.NotRegexp(t, "deploy/(staging|production)", workflow)
+}
+
+func TestWrite_GivesTheStagingTestAModuleWithTheSameKesita(t *testing.T) {
+	t.Parallel()
+	const fork = "replace github.com/kesita/platform => git.example.com/acme/kesita.git v1.3.0\n"
+	root := newModule(t, "shop", required+fork)
+	write(t, "go 1.26.0\nuse .\n", root, "go.work")
+	_, err := scaffold.Write(root, shop())
+	require.NoError(t, err)
+	require.Contains(t, read(t, root, "deploy/staging/go.mod"), required+"\n"+fork)
+	require.FileExists(t, root+"/deploy/staging/go.work", "go test refuses a module that its workspace does not list")
+
+	write(t, "module staging\n"+required, root, "deploy/staging/go.mod")
+	_, differs := scaffold.PinDiffers(root, root+"/deploy/staging")
+	require.True(t, differs)
+}
+
+func TestWrite_NeedsNoMainPackageForAnImageOfTheTeam(t *testing.T) {
+	t.Parallel()
+	root, values := newModule(t, "shop", required), shop()
+	require.NoError(t, os.Remove(root+"/main.go"))
+	values.Image, values.Arg, values.Architecture = "backend", []string{"serve", "--queues=a,b"}, "arm64"
+	result, err := scaffold.Write(root, values)
+	require.NoError(t, err)
+	require.Contains(t, result.Next, `docker build --platform linux/arm64 --tag "$IMAGE" .`)
+	for _, value := range []string{`"registry.example.com/acme/backend"`, `["serve", "--queues=a,b"]`, `"arm64"`} {
+		require.Contains(t, read(t, root, "deploy/production/main.tf"), value)
+	}
 }

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/kesita/platform/cmd/kesita/internal/oci"
 )
 
 // Values are the flags of kesita init.
@@ -16,6 +18,10 @@ type Values struct {
 	Schema  string   `group:"The application" placeholder:"NAME" help:"For a service on app.Main: the Schema of its app.Service."`
 	Program string   `group:"The application" placeholder:"NAME" help:"The program to deploy, as release build names it. Default: the only one, or the one with the application's name."`
 	Secret  []string `group:"The application" placeholder:"VARIABLE" help:"A variable whose value is secret, such as PAYMENT_KEY. May be repeated."`
+
+	Image        string   `group:"Its image" placeholder:"NAME" help:"The name in the registry of an image that you build yourself. With a Dockerfile, the default is the program's name."`
+	Arg          []string `group:"Its image" sep:"none" placeholder:"WORD" help:"An argument that makes the program a worker, such as serve, unless the image has it. May be repeated."`
+	Architecture string   `group:"Its image" placeholder:"amd64|arm64" help:"What to build for, and which nodes to run on. Default: built for amd64, and run on any node."`
 
 	Port                int    `group:"An adopted application" placeholder:"PORT" help:"The port of its HTTP server. Default: 8080."`
 	PathPrefix          string `group:"An adopted application" placeholder:"PATH" help:"What comes before /health and /metrics, such as /internal."`
@@ -30,6 +36,8 @@ type Values struct {
 	Connections        int               `group:"Where it runs" placeholder:"NUMBER" help:"How many of the server's connections each environment may use."`
 	Prometheus         string            `group:"Where it runs" placeholder:"URL" help:"The Prometheus that watches staging, as the staging test reaches it."`
 	PrometheusOperator map[string]string `group:"Where it runs" placeholder:"LABEL=VALUE" help:"With the Prometheus Operator: the label by which it selects rules and monitors."`
+
+	DatabaseWithoutHostName bool `group:"Where it runs" help:"The server's certificate lacks its host name, as on Cloud SQL, so check only that --database-ca has signed it."`
 
 	ProductionContext      string `group:"If production runs elsewhere" placeholder:"NAME" help:"Default: --context."`
 	ProductionDatabaseHost string `group:"If production runs elsewhere" placeholder:"HOST[:PORT]" help:"Default: --database-host."`
@@ -54,8 +62,11 @@ func (v Values) service() string {
 	return cmp.Or(strings.TrimRight(name[:min(len(name), longestService)], "_"), "app")
 }
 
-// program returns the program to deploy, or "" if that is not clear.
+// program returns the name of the image to deploy, or "" if that is not clear.
 func (v Values) program(all []string) string {
+	if v.Image != "" {
+		return v.Image
+	}
 	if v.Program == "" && len(all) == 1 {
 		return all[0]
 	}
@@ -81,7 +92,10 @@ func (v Values) check(programs []string) error {
 		{(v.Adopted == "") != (v.Schema == ""), "either --adopted, with the AppName of your dbos.Config, or --schema, with the Schema of your app.Service"},
 		{matches(`|[a-z]([a-z0-9_]{0,38}[a-z0-9])?`, v.Schema), "--schema: at most 40 lower-case letters, digits and underscores"},
 		{v.service() != "console", "another name than console, which is that of Kesita's console"},
-		{len(programs) > 0, "a main package in the root of the module, or in a folder of its cmd"},
+		{len(programs) > 0 || v.Image != "", "--image, or a main package in the root of the module or in a folder of its cmd"},
+		{v.Image == "" || oci.IsName(v.Image), "--image: only the name, in lower case, without the registry and the tag"},
+		{matches("|amd64|arm64", v.Architecture), "--architecture: amd64 or arm64"},
+		{!v.DatabaseWithoutHostName || v.DatabaseCA != "", "--database-ca with --database-without-host-name"},
 		{len(programs) == 0 || v.program(programs) != "", "--program: one of " + strings.Join(programs, ", ")},
 		{!slices.ContainsFunc(v.Secret, func(s string) bool { return !matches(variable, s) }), "--secret: the name of a variable, without its value"},
 		{v.Schema == "" || !adoptedOnly, "no --port, --path-prefix, --database-url-variable or --existing-database with --schema"},

@@ -1,41 +1,22 @@
-# The namespace and its Secrets. No password reaches the state.
-module "foundation" {
-  source = "../../../../modules/kubernetes_foundation"
+# The namespace, the database, the migration, two workers, the console and the alerts. All inputs are listed in
+# https://github.com/kesita/platform/blob/main/infra/application/README.md
+module "application" {
+  source = "../../../../infra/application"
 
-  name          = "invoices"
-  namespace     = "invoices-staging"
-  administrator = "postgres"
-  services      = { invoices = { secrets = ["MAIL_URL"] } }
-  secret_values = var.secrets
-  revisions     = {} # a changed value counts only with a new revision, as in { "invoices/NAME" = 2 }
-}
+  name        = "invoices"
+  environment = "staging"
+  image       = "registry.example.com/acme/invoices"
+  release     = var.release
+  schema      = "invoices"
 
-# The migration, the workers, the console and the alerts. Terraform silently drops a misspelt member, so compare new ones with
-# https://github.com/kesita/platform/blob/main/infra/kubernetes/README.md
-module "workers" {
-  source = "../../../../infra/kubernetes"
+  database_host        = "postgres.example.com"
+  database_connections = 220
 
-  services = {
-    invoices = {
-      image                 = "invoices"
-      replicas              = { min = 2 }
-      replay_check          = true
-      expose                = {} # a Service for your own routes
-      environment_variables = {}
-      migration             = { image = "invoices", timeout_seconds = 300 } # the replay check has the same time
-    }
-  }
+  environment_variables = {}
+  secrets               = ["MAIL_URL"]
+  secret_values         = jsondecode(var.secrets)
+  revisions             = {} # a changed secret counts only with a new revision, as in { "invoices/NAME" = 2 }
 
-  foundation = merge(module.foundation.foundation, {
-    registry = { login_server = "registry.example.com/acme" }
-    database = merge(module.foundation.database, { host = "postgres.example.com", connections = 400 })
-    services = { invoices = merge(module.foundation.services.invoices, { database = "invoices_staging" }) }
-
-    ephemeral_storage       = "1Gi"
-    share_process_namespace = true # lets the staging test kill and freeze a worker
-  })
-
-  release          = var.release
-  start_seconds    = 100 # the apply fails if a new pod is not ready by then
-  runbook_base_url = "https://github.com/kesita/platform/blob/main/docs/runbooks"
+  runbook_base_url        = "https://github.com/kesita/platform/blob/main/docs/runbooks"
+  share_process_namespace = true # lets the staging test kill and freeze a worker
 }

@@ -1,49 +1,26 @@
-# The namespace and its Secrets. No password reaches the state.
-module "foundation" {
-  source = "../../../../modules/kubernetes_foundation"
+# The namespace, the database, the migration, two workers, the console and the alerts. All inputs are listed in
+# https://github.com/kesita/platform/blob/main/infra/application/README.md
+module "application" {
+  source = "../../../../infra/application"
 
-  name          = "shop"
-  namespace     = "shop-production"
-  services      = { shop = { secrets = ["PARTNER_URL"], existing_logins = ["owner"] } }
-  secret_values = var.secrets
-  revisions     = {} # a changed value counts only with a new revision, as in { "shop/NAME" = 2 }
-}
+  name        = "shop"
+  environment = "production"
+  image       = "registry.example.com/acme/shop"
+  release     = var.release
+  app_name    = "shop"
+  port        = 3000
+  path_prefix = "/internal"
 
-# The migration, the workers, the console and the alerts. Terraform silently drops a misspelt member, so compare new ones with
-# https://github.com/kesita/platform/blob/main/infra/kubernetes/README.md
-module "workers" {
-  source = "../../../../infra/kubernetes"
+  database_host         = "postgres.example.com"
+  database_connections  = 220
+  database_url_variable = "SHOP_DB"
+  database_name         = "shop"
+  existing_logins       = { owner = "shop" }
 
-  services = {
-    shop = {
-      image                 = "shop"
-      replicas              = { min = 2 }
-      replay_check          = true
-      expose                = {} # a Service for your own routes
-      environment_variables = {}
-      migration             = { image = "shop", timeout_seconds = 300 } # the replay check has the same time
-      extra_connections     = 10                                        # the size of your own pools
+  environment_variables = {}
+  secrets               = ["PARTNER_URL"]
+  secret_values         = jsondecode(var.secrets)
+  revisions             = {} # a changed secret counts only with a new revision, as in { "shop/NAME" = 2 }
 
-      adopted = {
-        application           = "shop"
-        create_database       = false
-        port                  = 3000
-        database_url_variable = "SHOP_DB"
-        metrics_path          = "/internal/metrics"
-        health                = { startup = "/internal/health/startup", liveness = "/internal/health/live", readiness = "/internal/health/ready" }
-      }
-    }
-  }
-
-  foundation = merge(module.foundation.foundation, {
-    registry = { login_server = "registry.example.com/acme" }
-    database = merge(module.foundation.database, { host = "postgres.example.com", connections = 400 })
-    services = { shop = merge(module.foundation.services.shop, { database = "shop", logins = { owner = "shop" } }) }
-
-    ephemeral_storage = "1Gi"
-  })
-
-  release          = var.release
-  start_seconds    = 100 # the apply fails if a new pod is not ready by then
   runbook_base_url = "https://github.com/kesita/platform/blob/main/docs/runbooks"
 }

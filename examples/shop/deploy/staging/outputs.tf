@@ -1,19 +1,24 @@
 output "access" {
   description = "The command with which a person on call opens the operator's prompt."
-  value       = module.workers.access
+  value       = module.application.access
 }
 
 output "apps" {
   description = "The workers, by service."
-  value       = module.workers.apps
+  value       = module.application.apps
 }
 
 output "namespace" {
   description = "The name and the UID of the namespace."
-  value       = module.workers.namespace
+  value       = module.application.namespace
+}
+
+output "url" {
+  description = "The address of the application's own routes within the cluster."
+  value       = module.application.url
 }
 
 output "scrape_configs" {
   description = "The jobs with which Prometheus scrapes the workers and the console."
-  value       = module.workers.scrape_configs
+  value       = module.application.scrape_configs
 }

@@ -2,7 +2,7 @@
 
 // This test kills and freezes staging's workers, so it runs only with its build tag:
 //
-//	go test -v -tags staging -timeout 1h ./deploy/staging
+//	go -C deploy/staging test -v -tags staging -timeout 1h
 package staging_test
 
 import (
@@ -20,5 +20,6 @@ func TestStaging(t *testing.T) {
 		Queue:    "orders",
 		Input:    `{"id": "{id}"}`,
 		Alerts:   verify.Prometheus("https://prometheus.example.com"),
+		Report:   "../../.release/report.json",
 	})
 }

@@ -2,7 +2,7 @@ terraform {
   required_version = ">= 1.11"
 
   required_providers {
-    kubernetes = { source = "hashicorp/kubernetes", version = "~> 3.1, != 3.2.0" }
+    kubernetes = { source = "hashicorp/kubernetes", version = "~> 3.1.0" } # the release that Kesita is tested with
   }
 
   # The state is a Secret in a namespace that exists already. Any other backend works too.
@@ -16,4 +16,8 @@ terraform {
 # KUBE_CONFIG_PATH names the kubeconfig.
 provider "kubernetes" {
   config_context = "example"
+
+  # What the cluster and other tools add stays. Terraform still manages the keys that it has set.
+  ignore_annotations = [".*"]
+  ignore_labels      = [".*"]
 }

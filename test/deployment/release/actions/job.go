@@ -45,7 +45,7 @@ func (r *Repository) Try(t *testing.T, name, branch string) (folder, said string
 		"KUBECONFIG=" + os.DevNull, "KUBE_CONFIG_PATH=", "DOCKER_CONFIG=" + j.temporary, "origin=" + r.Root, "ref=" + branch,
 		"RUNNER_TEMP=" + j.temporary, "GITHUB_ENV=" + j.temporary + "/env", "GITHUB_OUTPUT=/dev/stdout", "GITHUB_STEP_SUMMARY=" + r.Kept + "/summary",
 		"GITHUB_SHA=" + strings.TrimSpace(r.Do(t, "git rev-parse "+branch)),
-		"GITHUB_REPOSITORY=acme/shop", "GITHUB_RUN_ID=" + r.LastRun(), "GITHUB_ACTION_PATH=" + filepath.Join(r.checkout, kubernetesAction),
+		"GITHUB_REPOSITORY=acme/shop", "GITHUB_RUN_ATTEMPT=1", "GITHUB_RUN_ID=" + r.LastRun(), "GITHUB_ACTION_PATH=" + filepath.Join(r.checkout, kubernetesAction),
 	}
 	Write(t, "", j.temporary, "env")
 	values := maps.Clone(r.Values)
@@ -57,6 +57,9 @@ func (r *Repository) Try(t *testing.T, name, branch string) (folder, said string
 		j.variables = append(j.variables, variable+"="+values["env."+variable])
 	}
 	said, err = j.run(t, w.Jobs[name].Steps, values)
+	for output, value := range w.Jobs[name].Outputs {
+		r.Values["needs."+name+".outputs."+output] = evaluate(t, value, values)
+	}
 	r.record(t, file, branch, err == nil)
 	return j.folder, said, err
 }
@@ -100,6 +103,11 @@ func (j *job) run(t *testing.T, steps []Step, values map[string]string) (said st
 		}
 		if err != nil {
 			break
+		}
+		for line := range strings.SplitSeq(said, "\n") { // GITHUB_OUTPUT is the standard output
+			if output, value, is := strings.Cut(line, "="); is && step.ID != "" {
+				values["steps."+step.ID+".outputs."+output] = value
+			}
 		}
 	}
 	return said, err

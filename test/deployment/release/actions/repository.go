@@ -62,7 +62,8 @@ func New(t *testing.T, checkout, kesita, platform string) *Repository {
 		r.Secrets["review"]["DOCKER_CONFIG_FILE"], r.Secrets["production-plan"]["DOCKER_CONFIG_FILE"] = pull, pull
 		Write(t, pull, r.Kept, "docker/config.json")
 	}
-	r.Values["vars.KESITA_TRUSTED_KEYS"] = r.Do(t, Block(t, checkout, "release-pipeline.md", "openssl"))
+	Write(t, "", r.Kept, "workers/main.tf") // the repository has no root yet
+	r.Values["vars.KESITA_TRUSTED_KEYS"] = r.Do(t, "WORKERS=$KEPT/workers\n"+Block(t, checkout, "release-pipeline.md", "kesita release key"))
 	r.Secrets["signing"]["KESITA_SIGNING_KEY"] = Read(t, r.Root, "key.pem")
 	return r
 }

@@ -17,18 +17,18 @@ type Workflow struct {
 	On   any
 	Env  map[string]string
 	Jobs map[string]struct {
-		Environment string
-		If          string
-		Minutes     int `yaml:"timeout-minutes"`
-		Env         map[string]string
-		Steps       []Step
+		Environment  string
+		If           string
+		Minutes      int `yaml:"timeout-minutes"`
+		Env, Outputs map[string]string
+		Steps        []Step
 	}
 }
 
 // Step is a step of a job or of a composite action.
 type Step struct {
-	If, Uses, Run string
-	Env, With     map[string]string
+	ID, If, Uses, Run string
+	Env, With         map[string]string
 }
 
 // ReadWorkflow reads a workflow, such as "staging", from a checkout.
