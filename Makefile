@@ -279,6 +279,10 @@ mutants:
 newest:
 	@$(STAGE) newest
 
+.PHONY: events
+events:
+	@$(STAGE) events
+
 .PHONY: analysis
 analysis:
 	@$(STAGE) analysis

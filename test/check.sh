@@ -74,7 +74,7 @@ infrastructure() {
 }
 
 nightly() {
-	stages slow demos race attacks conformance differential llama autoscaling
+	stages slow events demos race attacks conformance differential llama autoscaling
 	FORMATS=1 stages compat
 	# A mutant counts as dead when a test fails, so the tests must pass without it. PASSED says that the stages above have shown that.
 	grep -q FAILED "$durations" || export PASSED=1

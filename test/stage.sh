@@ -74,6 +74,7 @@ race)
 	run $ci -race -p 2 -timeout 40m $(without './coordination/... ./worker/... ./cmd/kesita/command ./cmd/provider/...' "$sequential")
 	;;
 demos) run $all -p 2 -timeout 30m ./test/scenario/{usage,containers} ;;
+events) run $all -parallel 32 -timeout 30m ./test/documents/events ;; # all at once, because they mostly wait
 attacks) run $all -timeout 20m ./test/nemesis ;;
 conformance) run $all -run 'ThroughNewContext|ChaosTests' -timeout 40m ./test/failure/sdk ;;
 differential) SEEDS="${SEEDS:-1-24}" run $ci -parallel 2 -run NoWorse -timeout 2h ./test/failure/differential ;; # a seed runs four workers

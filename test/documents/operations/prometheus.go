@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
@@ -106,6 +107,12 @@ type Sample struct {
 // The rules are evaluated once a minute.
 func Promtool(t testing.TB, ruleFiles []string, tests ...PromTest) {
 	t.Helper()
+	PromtoolEvery(t, time.Minute, ruleFiles, tests...)
+}
+
+// PromtoolEvery is Promtool with another interval between the values of a series, and between evaluations.
+func PromtoolEvery(t testing.TB, interval time.Duration, ruleFiles []string, tests ...PromTest) {
+	t.Helper()
 	var files []string
 	for _, file := range ruleFiles {
 		absolute, err := filepath.Abs(file)
@@ -119,10 +126,10 @@ func Promtool(t testing.TB, ruleFiles []string, tests ...PromTest) {
 			input = append(input, map[string]string{"series": name, "values": test.Series[name]})
 		}
 		groups = append(groups, map[string]any{
-			"name": test.Name, "interval": "1m", "input_series": input, "alert_rule_test": test.Alerts, "promql_expr_test": test.Queries,
+			"name": test.Name, "interval": interval.String(), "input_series": input, "alert_rule_test": test.Alerts, "promql_expr_test": test.Queries,
 		})
 	}
-	content, err := yaml.Marshal(map[string]any{"rule_files": files, "evaluation_interval": "1m", "tests": groups})
+	content, err := yaml.Marshal(map[string]any{"rule_files": files, "evaluation_interval": interval.String(), "tests": groups})
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "test.yml")
 	require.NoError(t, os.WriteFile(file, content, 0o600))
