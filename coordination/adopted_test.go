@@ -9,6 +9,7 @@ import (
 	"github.com/kesita/platform/coordination"
 	"github.com/kesita/platform/test/harness"
 	"github.com/kesita/platform/test/harness/fixture"
+	"github.com/kesita/platform/worker/app"
 	"github.com/kesita/platform/worker/migrate"
 )
 
@@ -40,4 +41,12 @@ func TestAdopted_KeepsItsHistoryUnlessARetentionIsSet(t *testing.T) {
 		require.Equal(t, "true", harness.Watch(t, d).Text(t, `select (retention_ms = $1)::text from workflow_coordination.retention`, want.Milliseconds()))
 		require.NoError(t, r.Shutdown(t.Context()))
 	}
+}
+
+func TestAdopted_LogsTheBuildThatTheVersionCommandPrints(t *testing.T) {
+	t.Parallel()
+	a := openPlain(t, sdkConfig(adopted(t)), coordination.WithTiming(pace()))
+	require.NoError(t, a.Launch(t.Context()))
+	build := app.ReadBuild()
+	require.Contains(t, a.log.text(), `"version":"`+build.Version+`","revision":"`+build.Revision+`"`)
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/kesita/platform/coordination/timing"
 	"github.com/kesita/platform/coordination/workflow"
 	"github.com/kesita/platform/internal/dburl"
+	"github.com/kesita/platform/internal/stamp"
 	"github.com/kesita/platform/internal/variables"
 )
 
@@ -43,7 +44,7 @@ type Config struct {
 	// after changing it, move the unfinished workflows, or keep workers of the old version for them.
 	Version string
 	// BuildVersion and BuildRevision identify the binary. They are logged and stored with the lease
-	// for operators, and do not affect which work the worker gets. Both are optional.
+	// for operators, and do not affect which work the worker gets. If both are empty, they are read from the binary.
 	BuildVersion, BuildRevision string
 	// DatabaseURL is the connection string of the service's database, with a worker login. [Open]
 	// needs a direct connection. Unless the host is a loopback address or a Unix socket, it also needs
@@ -219,6 +220,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Exit == nil {
 		c.Exit = os.Exit
+	}
+	if c.BuildVersion == "" && c.BuildRevision == "" {
+		c.BuildVersion, c.BuildRevision = stamp.Read()
 	}
 	return c
 }

@@ -3,9 +3,9 @@ package app
 import (
 	"fmt"
 	"runtime"
-	"runtime/debug"
 
 	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/internal/stamp"
 )
 
 // version and revision are set by the linker when an image is built, because that build has no git
@@ -15,6 +15,9 @@ import (
 //
 //nolint:gochecknoglobals // the linker can set nothing but a package variable of type string
 var version, revision string
+
+//nolint:gochecknoinits // an adopted application may call coordination.NewContext before any function of this package
+func init() { stamp.Version, stamp.Revision = version, revision }
 
 // Build identifies a binary. [ReadBuild] returns that of the running program.
 type Build struct {
@@ -32,33 +35,12 @@ type Build struct {
 // ReadBuild describes the running binary. Values that the linker set take precedence over the build
 // information that Go records.
 func ReadBuild() Build {
-	b := Build{Version: version, Revision: revision, Go: runtime.Version(), SDK: journal.SDKVersion(), Catalog: journal.Catalog()}
-	info, _ := debug.ReadBuildInfo()
-	if info != nil && b.Version == "" {
-		b.Version = info.Main.Version
-	}
-	for _, setting := range settingsOf(info) {
-		if setting.Key == "vcs.revision" && b.Revision == "" {
-			b.Revision = setting.Value
-		}
-	}
-	if b.Version == "" {
-		b.Version = "(devel)"
-	}
-	if b.Revision == "" {
-		b.Revision = "unknown"
-	}
+	b := Build{Go: runtime.Version(), SDK: journal.SDKVersion(), Catalog: journal.Catalog()}
+	b.Version, b.Revision = stamp.Read()
 	return b
 }
 
 // String returns all fields in one line, as --version prints them.
 func (b Build) String() string {
 	return fmt.Sprintf("%s (revision %s, %s, DBOS %s, catalog %d)", b.Version, b.Revision, b.Go, b.SDK, b.Catalog)
-}
-
-func settingsOf(info *debug.BuildInfo) []debug.BuildSetting {
-	if info == nil {
-		return nil
-	}
-	return info.Settings
 }
