@@ -39,7 +39,9 @@ spec:
             max by (namespace, service) (kesita_database_up{namespace=~".*"}) == 0
             or
             # The workers may be cut off while the console is not. The window bridges their restarts.
-            sum by (namespace, application) (max_over_time(kesita_worker_database_failures{namespace=~".*"}[1m])) >= 5
+            max by (namespace, application) (
+              sum by (namespace, application, job) (max_over_time(kesita_worker_database_failures{namespace=~".*"}[1m]))
+            ) >= 5
               unless on (namespace) kesita_database_up{namespace=~".*"} == 0
           for: 2m
           labels:
@@ -222,14 +224,16 @@ spec:
           expr: |
             # The database knows of crashed workers that lived too briefly for a scrape.
             max by (namespace, application, host) (
-              count by (namespace, application, host, instance) (kesita_lost_worker_age_seconds{namespace=~".*"})
+              count by (namespace, application, host, job, instance) (kesita_lost_worker_age_seconds{namespace=~".*"})
             ) >= 4 - 1
             or
-            # The scrapes also show workers that stopped cleanly. Each start has a new executor_id.
+            # The scrapes also show workers that stopped cleanly. Each start has a new executor_id, which several jobs may see.
             count by (namespace, application, host) (
-              label_replace(
-                label_replace(last_over_time(kesita_worker_info{namespace=~".*"}[30m]), "host", "$1", "instance", "(.+)"),
-                "host", "$1", "pod", "(.+)")
+              group by (namespace, application, host, executor_id) (
+                label_replace(
+                  label_replace(last_over_time(kesita_worker_info{namespace=~".*"}[30m]), "host", "$1", "instance", "(.+)"),
+                  "host", "$1", "pod", "(.+)")
+              )
             ) >= 4
           for: 0m
           labels:

@@ -5,6 +5,7 @@ package alerts_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/kesita/platform/test/documents/operations"
 )
@@ -72,6 +73,17 @@ func healthy() series {
 		all[up(pod)], all[worker("info", pod, executor)], all[worker("database_failures", pod, "")] = always(1), always(1), always(0)
 		for _, name := range []string{"part_failing", "unready", "hung_workflows", "queue_unserved_seconds"} {
 			all[worker(name, pod, executor)] = always(0)
+		}
+	}
+	return all
+}
+
+// scrapedBy returns the series as each of these jobs would store them.
+func scrapedBy(original series, jobs ...string) series {
+	all := series{}
+	for name, values := range original {
+		for _, job := range jobs {
+			all[strings.NewReplacer("kesita-workers", job, "kesita-console", job).Replace(name)] = values
 		}
 	}
 	return all
@@ -155,6 +167,8 @@ func availabilityCases() []testCase {
 			rule: "database_unavailable", name: "only the workers are cut off, and restart", at: "5m",
 			series: series{failuresA: "0 0 4 3 6 4", failuresB: "0 0 4 3 6 4"}, fires: of(),
 		},
+		{rule: "database_unavailable", name: "few failures that two jobs see", at: "5m", series: scrapedBy(series{failuresA: always(3)}, "kesita-workers", "pods")},
+		{rule: "database_unavailable", name: "in a job of another name", at: "5m", series: scrapedBy(series{failuresA: always(3), failuresB: always(3)}, "pods"), fires: of()},
 		{rule: "database_unavailable", name: "a short fail-over", at: "3m", series: series{databaseUp: "1 0 1x10", failuresA: "0 4 0x10", failuresB: "0 4 0x10"}},
 		{rule: "live_replicas", name: "one worker is left", at: "5m", series: series{workers(): always(1)}, fires: orders},
 		{
@@ -188,6 +202,12 @@ func startCases() []testCase {
 			series: series{up("c"): "1x3 0x10", worker("database_failures", "c", ""): "1 2 3 4 stale"},
 		},
 		{rule: "restart_loop", name: "four starts with clean stops", at: "20m", series: lives("c", "c", "c", "c"), fires: of("host", "c")},
+		{rule: "restart_loop", name: "one restart that two jobs see", at: "20m", series: scrapedBy(lives("c", "c"), "kesita-workers", "pods")},
+		{rule: "restart_loop", name: "four starts in a job of another name", at: "20m", series: scrapedBy(lives("c", "c", "c", "c"), "pods"), fires: of("host", "c")},
+		{
+			rule: "restart_loop", name: "two crashes that two jobs see", at: "1m", also: map[string][]labels{"executor_watchdog": of("host", "a")},
+			series: scrapedBy(series{lost("a2", "a"): "_ 5", lost("a3", "a"): "_ 20"}, "kesita-console", "pods"),
+		},
 		{rule: "restart_loop", name: "three starts", at: "20m", series: lives("c", "c", "c")},
 		{rule: "restart_loop", name: "four rollouts", at: "20m", series: lives("c", "d", "e", "f")},
 		{
