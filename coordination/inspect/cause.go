@@ -131,6 +131,9 @@ func cancelled(s *journal.Situation) diagnosis {
 	a := diagnosis{cause: CauseCancelled, why: "it was cancelled, on request or at its deadline", remedy: "a cancelled workflow cannot be resumed; submit it again under another ID"}
 	if len(s.Takeovers) > 0 && s.Takeovers[0].Action == "cancelled" {
 		a.why = "an operator cancelled it, as kesita log shows"
+	} else if w := s.Workflow; w.Deadline != nil && w.FinishedAt != nil && w.Deadline.Sub(*w.FinishedAt) <= time.Second { // as has_timed_out
+		a.why, a.remedy = "it timed out, and was cancelled at its deadline", "find out what it waited for, then fork it; its finished steps do not run again"
+		a.command = Command("kesita workflows fork --deadline 1h", s.ID)
 	}
 	if w := s.Workflow; w.Kind != "" && w.SettledAt == nil {
 		a.why += fmt.Sprintf("; its business state is not settled yet; failed attempts to settle it: %d", w.SettleFailures)

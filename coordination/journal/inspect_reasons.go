@@ -36,8 +36,8 @@ type Reason struct {
 }
 
 // Reasons groups the workflows that failed within the given time and have been neither retried nor
-// forked, including those that are quarantined for panics that their workers caught. The largest
-// group comes first. An empty name or queue matches every workflow.
+// forked, including those that timed out or are quarantined for panics that their workers caught.
+// The largest group comes first. An empty name or queue matches every workflow.
 //
 // It examines the ExaminedFailures most recently submitted failed workflows. Call it inside Look.
 // Any login with read access can call it.
@@ -81,19 +81,18 @@ func listAlike(ctx context.Context, db Connection, f Filter, after Key, limit in
 	if err := CheckText("id", example); err != nil {
 		return Page{}, fmt.Errorf("%w: %w", ErrFilter, err)
 	}
-	if !slices.Contains([]State{"", Failed, Quarantined}, f.State) {
+	if !slices.Contains([]State{"", Failed, Quarantined, Cancelled}, f.State) {
 		return Page{}, fmt.Errorf("%w: only failed workflows have a reason", ErrFilter)
 	}
 	if err := checkReasons(ctx, db); err != nil {
 		return Page{}, err
 	}
-	panics, err := rowsIfCallable[Failure](ctx, db, "has_only_panicked", "panic", example)
-	if err != nil {
+	var status string
+	if err := db.QueryRow(ctx, courseQueries.Get("example_status"), example).Scan(&status); err != nil {
 		return Page{}, fmt.Errorf("compare failed workflows: %w", err)
-	} else if len(panics) > 0 {
-		f.State = cmp.Or(f.State, Quarantined)
 	}
-	f.State, f.Like = cmp.Or(f.State, Failed), ""
+	state, _ := stateOf(status) // an unknown status has no reason either
+	f.State, f.Like = cmp.Or(f.State, state), ""
 	page, err := List(ctx, db, f, after, ListWindow)
 	if err != nil {
 		return Page{}, err

@@ -302,10 +302,16 @@ func (t Timing) AfterDrain(took time.Duration) time.Duration {
 }
 
 // Blind is how long a background check that the watchdog does not cover may keep failing before it
-// is logged as an error. It is Watchdog + ForcedExit, so a database outage ends the process before
-// it can cause this error. Production: 50 s.
+// is logged as an error. It is Watchdog + ForcedExit, and an outage of the database does not count.
+// Production: 50 s.
 func (t Timing) Blind() time.Duration {
 	return t.Watchdog + t.ForcedExit
+}
+
+// LongTry is how long a step's new try must run before its workflow no longer counts as retrying. It is less than
+// Summary, so that one failure is not found by two checks in a row. Production: 45 s.
+func (t Timing) LongTry() time.Duration {
+	return t.Summary * 3 / 4
 }
 
 // Lingering is how long a workflow waits for what is left of an aborted run: a parallel step that is

@@ -45,6 +45,7 @@ type calls struct {
 	// errorText is the text of that error, which must not be logged. nextTry is when the pause ends.
 	errorText string
 	nextTry   time.Time
+	tryBegan  time.Time
 }
 
 type openCall struct {
@@ -131,7 +132,7 @@ func (c *calls) begin() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.host, c.status, c.pausing, c.notBefore = "", 0, false, time.Time{}
-	c.askedToWait = false
+	c.askedToWait, c.tryBegan = false, time.Now()
 	c.tries++
 }
 

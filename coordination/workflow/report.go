@@ -56,6 +56,9 @@ func (s *step) report(age time.Duration) journal.StepReport {
 		WorkflowID: s.workflowID, Step: s.name, AgeMS: age.Milliseconds(), Try: max(c.tries, 1), Pausing: c.pausing, Fault: c.fault,
 		Sessions: slices.Collect(maps.Keys(c.sessions)), Error: c.errorText, NextMS: max(time.Until(c.nextTry), 0).Milliseconds(),
 	}
+	if !c.pausing && !c.tryBegan.IsZero() && time.Since(c.tryBegan) >= s.host.config.Timing.LongTry() {
+		r.Fault, r.Error = "", ""
+	}
 	for open := range c.open {
 		if waited := time.Since(open.since).Milliseconds(); waited >= r.CallMS {
 			r.Host, r.CallMS = open.host, waited

@@ -200,3 +200,25 @@ func TestRetry_TakesTheWorkflowsOfAReleaseThatPanickedButNoneThatCrashedAWorker(
 	require.EqualValues(t, 7, prepared.Load(), "no recorded step ran again")
 	require.Contains(t, s.do(t, "workflows failures").ok(t), "no workflow has failed")
 }
+
+func TestFailing_CountsAndListsTimeoutsButNoOtherCancellation(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, withBank(t))
+	s.work(t)
+	s.own(t, "workflows", "submit", "order", "0", "--id", "withdrawn", "--deadline", "1h").ok(t)
+	s.do(t, "workflows cancel withdrawn --yes").ok(t)
+	for i := range 5 {
+		s.own(t, "workflows", "submit", "order", "0", "--id", fmt.Sprint("late-", i), "--deadline", "1s").ok(t)
+	}
+	s.o.Await(t, "6", `select count(*) from dbos.workflow_status where status = 'CANCELLED'`)
+
+	require.Contains(t, s.do(t, "doctor").stdout, "error workflows_failing: order")
+	require.Regexp(t, `\n5 .* order +- +late-\d +timed out\n`, run(t, stranger(), s.logins()[:1], "", "workflows", "failures").ok(t))
+	require.Len(t, strings.Fields(s.do(t, "workflows --like late-0 --ids").ok(t)), 5)
+	require.Empty(t, s.do(t, "workflows --like withdrawn --ids").ok(t))
+
+	const fork = "workflows fork --deadline 1h late-0"
+	require.Contains(t, s.do(t, "explain late-0").ok(t), fork)
+	s.do(t, fork+" --yes").ok(t)
+	require.Regexp(t, `\n4 .* timed out\n`, s.do(t, "workflows failures").ok(t))
+}

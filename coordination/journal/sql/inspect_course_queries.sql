@@ -8,11 +8,14 @@ select coalesce(has_function_privilege(to_regproc('workflow_coordination.failure
 -- name: reasons
 -- Groups the workflows that failed in the last $1 milliseconds, and that match a name ($2) and a
 -- queue ($3) unless those are empty. The candidates are those of the statement "failures", and as many
--- quarantined workflows, of which failure_reasons keeps those that have only panicked.
+-- cancelled and quarantined workflows, of which failure_reasons keeps those that have timed out or only panicked.
 with recent as materialized (
     select w.workflow_uuid as id, coalesce(w.name, '') as name, w.completed_at
       from ((select f.workflow_uuid, f.name, f.queue_name, f.completed_at, f.was_forked_from
                from dbos.workflow_status f where f.status = 'ERROR' order by f.created_at desc limit 10000)
+            union all
+            (select f.workflow_uuid, f.name, f.queue_name, f.completed_at, f.was_forked_from
+               from dbos.workflow_status f where f.status = 'CANCELLED' order by f.created_at desc limit 10000)
             union all
             (select f.workflow_uuid, f.name, (
                 select s.queue_name from workflow_coordination.set_aside s where s.workflow_id = f.workflow_uuid),
@@ -46,6 +49,11 @@ select min(f.name) as name, min(f.step) filter (where f.id = f.same_as) as step,
 select exists (select from dbos.workflow_status f where f.status = 'ERROR' order by f.created_at desc offset 10000)
     or exists (select from dbos.workflow_status f where f.status = 'MAX_RECOVERY_ATTEMPTS_EXCEEDED'
                 order by f.created_at desc offset 10000)
+    or (select f.workflow_deadline_epoch_ms <= f.completed_at + 1000 from dbos.workflow_status f
+         where f.status = 'CANCELLED' order by f.created_at desc offset 10000 limit 1) is true
+
+-- name: example_status
+select coalesce((select w.status from dbos.workflow_status w where w.workflow_uuid = $1), 'ERROR')
 
 -- name: may_decode_errors
 select coalesce(has_function_privilege(to_regproc('workflow_coordination.error_text')::oid, 'execute'), false)

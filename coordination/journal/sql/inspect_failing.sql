@@ -96,7 +96,7 @@ $$;
 
 -- retry_of returns the step that a workflow is retrying, or no row. A step that has given up its slot
 -- has a wait, which stays until the step is recorded. One that keeps its slot is reported as a slow
--- step.
+-- step. The report of a try that has run for Timing.LongTry has no fault, and overrides the wait.
 create or replace function workflow_coordination.retry_of(p_workflow text)
 returns table (name text, queue text, step text, try integer, fault text, error text,
                since timestamptz, noted_at timestamptz, next_at timestamptz)
@@ -105,7 +105,7 @@ language sql stable set search_path = pg_catalog, pg_temp as $$
       from (select name, queue_name, status, executor_id, coalesce(started_at_epoch_ms, created_at) as claimed_ms
               from dbos.workflow_status where workflow_uuid = p_workflow offset 0) w,
            lateral (
-               select a.step_name, (a.tries ->> 'Begun')::integer, a.tries ->> 'Fault', a.error,
+               select a.step_name, (a.tries ->> 'Begun')::integer, a.tries ->> 'Fault' as fault, a.error,
                       least(a.since, a.until - make_interval(secs => (a.tries ->> 'Spent')::float8 / 1e9)),
                       a.since as noted_at, case when w.status <> 'PENDING' then a.until end
                  from (select * from workflow_coordination.wait where workflow_id = p_workflow offset 0) a
@@ -116,10 +116,10 @@ language sql stable set search_path = pg_catalog, pg_temp as $$
                           select a.error from workflow_coordination.wait a where a.workflow_id = p_workflow)),
                       s.since, s.noted_at, s.next_at
                  from workflow_coordination.slow_step s
-                where s.workflow_id = p_workflow and s.fault <> '' and w.status = 'PENDING'
+                where s.workflow_id = p_workflow and w.status = 'PENDING'
                   and s.executor_id::text = w.executor_id and s.noted_at >= to_timestamp(w.claimed_ms / 1000.0)
-               order by noted_at desc limit 1) r
-     where w.status in ('DELAYED', 'ENQUEUED', 'PENDING')
+               order by noted_at desc, fault desc limit 1) r
+     where w.status in ('DELAYED', 'ENQUEUED', 'PENDING') and r.fault is distinct from ''
        and not exists (select from workflow_coordination.set_aside k
                         where k.workflow_id = p_workflow and k.returned_at is null offset 0)
 $$;
@@ -174,8 +174,14 @@ begin
 end
 $$;
 
+-- has_timed_out reports whether a workflow was cancelled at its deadline. The second allows for a worker's clock.
+create or replace function workflow_coordination.has_timed_out(p_status text, p_ended_ms bigint, p_deadline_ms bigint)
+returns boolean language sql immutable set search_path = pg_catalog, pg_temp as $$
+    select p_status = 'CANCELLED' and p_deadline_ms between 1 and p_ended_ms + 1000
+$$;
+
 -- recent_ends returns the last 10,000 workflows that ended within p_window. failed is null for one that
--- says nothing about the service's health, such as a cancelled workflow, or a failure that was forked.
+-- says nothing about the service's health, such as one that was cancelled on request, or a failure that was forked.
 create or replace function workflow_coordination.recent_ends(p_window interval)
 returns table (name text, ended_at timestamptz, failed boolean)
 language plpgsql stable set search_path = pg_catalog, pg_temp
@@ -191,7 +197,9 @@ begin
                 when w.was_forked_from and exists (
                      select from dbos.workflow_status k
                       where k.forked_from = w.workflow_uuid and (k.status <> 'CANCELLED') is true offset 0) then null
-                when w.status = 'ERROR' then true
+                when w.status = 'ERROR'
+                  or workflow_coordination.has_timed_out(w.status, w.completed_at, w.workflow_deadline_epoch_ms)
+                then true
                 when w.status = 'MAX_RECOVERY_ATTEMPTS_EXCEEDED'
                 then nullif(workflow_coordination.has_only_panicked(w.workflow_uuid), false) end
       from dbos.workflow_status w where w.completed_at > after_ms order by w.completed_at desc limit 10000;

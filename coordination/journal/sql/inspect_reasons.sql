@@ -173,7 +173,7 @@ begin
 end
 $$;
 
--- failure_reasons returns those of the given workflows that have failed or have only panicked. Workflows with the same
+-- failure_reasons returns those of the given workflows that have failed, timed out or only panicked. Those with the same
 -- reason get the same value of same_as, which is the first of them in p_workflows. They have the same
 -- reason if they have the same name, and the same shape of their step's name, fault and error.
 create or replace function workflow_coordination.failure_reasons(p_workflows text[])
@@ -195,6 +195,11 @@ begin
                f.fault
           from failed d, lateral (select * from workflow_coordination.failure p where p.workflow_id = d.id offset 0) f
          where d.error is null and workflow_coordination.has_only_panicked(d.id)
+        union all
+        select d.id, d.place, '', '', w.name, 'timed out'
+          from failed d, lateral (select * from dbos.workflow_status where workflow_uuid = d.id offset 0) w
+         where d.error is null
+           and workflow_coordination.has_timed_out(w.status, w.completed_at, w.workflow_deadline_epoch_ms)
     )
     select d.id, d.step, d.fault, first_value(d.id) over (
                -- An ID of letters alone may also be an ordinary word, so it is not removed.

@@ -45,3 +45,11 @@ func TestIncident_AdvisesByTheFaultAndOffersNoRetryOfUnrelatedFailures(t *testin
 		assert.Equal(t, "kesita workflows --state retrying", m.Command)
 	}
 }
+
+func TestIncident_OffersNoRetryOfTimeouts(t *testing.T) {
+	t.Parallel()
+	late := failures{reasons: []journal.Reason{{Name: "order", Fault: timedOut, First: "late", Workflows: 9}}}
+	m := Reading{}.incident(inspect.Finding{Object: "order"}, late)
+	assert.Contains(t, m.Do, "hangs")
+	assert.Equal(t, "kesita workflows --like late", m.Command)
+}

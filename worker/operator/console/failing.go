@@ -21,6 +21,9 @@ const (
 	howToSee = ", which kesita explain shows"
 )
 
+// timedOut is the fault of workflows that were cancelled at their deadlines.
+const timedOut = "timed out"
+
 // retry is a row of the overview.
 type retry struct {
 	journal.RetryGroup
@@ -152,6 +155,10 @@ func (r Reading) incident(finding inspect.Finding, f failures) matter {
 	if retried.workflows > 0 {
 		m.Do += " Once that is fixed, the retrying workflows go on by themselves."
 	}
+	if cause.fault == timedOut {
+		m.Do, m.Command = m.Do+" A fork continues a workflow that has timed out. This lists them:", inspect.Command("kesita workflows --like", cause.id)
+		return m
+	}
 	// Other failures, such as declined cards, are not offered for a retry.
 	if cause == failed || cause.step == failed.step && cause.fault == failed.fault && !strings.HasPrefix(cause.fault, ownError) {
 		m.Do += " Then retry the failed ones. This counts them, and retries them if you add --yes:"
@@ -170,6 +177,8 @@ func advice(fault string) string {
 	switch call := failedCall.FindStringSubmatch(fault); {
 	case strings.HasPrefix(fault, "panic: "):
 		return "Roll the release back, or deploy a fix."
+	case fault == timedOut:
+		return "Check whether a system that the workflow calls hangs, or whether its queue has a backlog."
 	case call == nil:
 		return "Read the error. If it began with a release, roll back; otherwise check the systems that the workflow calls."
 	case call[2] == "401" || call[2] == "403":

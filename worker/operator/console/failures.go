@@ -25,9 +25,10 @@ type failures struct {
 	partial bool
 	// texts are the errors of the examples on one page.
 	texts map[string]string
-	// counts and quarantined are those of the reading for which the reasons were read.
+	// counts, quarantined and failing are those of the reading for which the reasons were read.
 	counts      []journal.FailureCount
 	quarantined int64
+	failing     int
 	ended       time.Time
 	took        time.Duration
 }
@@ -45,7 +46,7 @@ type reason struct {
 // failures groups the failed workflows of a reading. With thousands of them, comparing their errors takes a second or more. So only
 // the overview asks for it, the result is kept, and a page does not wait long for a new result if there is an old one.
 func (s *source) failures(ctx context.Context, r Reading) failures {
-	if len(r.Failures) == 0 && r.quarantined() == 0 {
+	if len(r.Failures) == 0 && r.quarantined() == 0 && len(r.failing()) == 0 { // only the last counts timeouts
 		return failures{}
 	}
 	t := timing.Production()
@@ -55,7 +56,7 @@ func (s *source) failures(ctx context.Context, r Reading) failures {
 		}
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), t.Statement) // others wait for it, too
 		defer cancel()
-		began, found := time.Now(), failures{counts: r.Failures, quarantined: r.quarantined()}
+		began, found := time.Now(), failures{counts: r.Failures, quarantined: r.quarantined(), failing: len(r.failing())}
 		found.err = journal.Look(ctx, s.questions, func(tx pgx.Tx) (err error) {
 			if found.partial, err = journal.HasUnexaminedFailures(ctx, tx); err != nil {
 				return err
@@ -98,7 +99,7 @@ func (f failures) serves(r Reading) bool {
 	for _, c := range r.Failures {
 		workflows += c.Workflows
 	}
-	unchanged := f.err == nil && slices.Equal(f.counts, r.Failures) && f.quarantined == r.quarantined()
+	unchanged := f.err == nil && slices.Equal(f.counts, r.Failures) && f.quarantined == r.quarantined() && f.failing == len(r.failing())
 	age := time.Since(f.ended)
 	return age < timing.ConsoleReasonsKept && (unchanged || workflows > flood && age < pauses*f.took)
 }
