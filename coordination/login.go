@@ -2,10 +2,14 @@ package coordination
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/internal/admission"
@@ -27,6 +31,8 @@ type loginWatch struct {
 	gate *admission.Gate
 	// own is the login of Kesita's connections, and pools are those of the application's.
 	own, pools lease.Logins
+	// needed has the users that were refused to a workflow. The other logins of the pools are left to the application.
+	needed sync.Map
 	// suspected is set when a connection was refused. since is when a trial first confirmed that, or nil.
 	suspected atomic.Bool
 	since     atomic.Pointer[time.Time]
@@ -48,11 +54,24 @@ func (w *loginWatch) suspect() {
 
 func (w *loginWatch) refused() bool { return w.since.Load() != nil }
 
+func (w *loginWatch) isUnneeded(failure error) bool {
+	_, needed := w.needed.Load(refusedUser(failure))
+	return !needed
+}
+
+// refusedUser returns the user of a failed connection, or "" if the source of its password has failed.
+func refusedUser(err error) string {
+	if connect, found := errors.AsType[*pgconn.ConnectError](err); found && connect.Config != nil {
+		return connect.Config.User
+	}
+	return ""
+}
+
 func (w *loginWatch) runOnce(ctx context.Context) {
 	if !w.suspected.Swap(false) && !w.refused() {
 		return
 	}
-	r, failures := w.r, slices.Concat(w.own.Try(ctx), w.pools.Try(ctx))
+	r, failures := w.r, slices.Concat(w.own.Try(ctx), slices.DeleteFunc(w.pools.Try(ctx), w.isUnneeded))
 	if len(failures) == 0 {
 		w.since.Store(nil)
 		return
@@ -62,7 +81,9 @@ func (w *loginWatch) runOnce(ctx context.Context) {
 		return
 	}
 	fault := event.Fault(failures[i])
-	r.watchdog.Excuse()
+	r.noteOutage()
+	r.watchdog.Progress(partProbe, time.Now()) // both need connections, and the refusal has a limit of its own
+	r.watchdog.Progress(partScan, time.Now())
 	if w.since.CompareAndSwap(nil, new(time.Now())) {
 		r.log.Warn(ctx, event.Coordination, event.Authentication, fault)
 	}

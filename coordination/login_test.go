@@ -3,11 +3,13 @@
 package coordination_test
 
 import (
+	"context"
 	"net/url"
 	"testing"
 	"time"
 
 	"github.com/dbos-inc/dbos-transact-golang/dbos"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/coordination"
@@ -83,4 +85,47 @@ func TestLogin_AWorkerClaimsNothingUntilItIsAcceptedAgain(t *testing.T) {
 	}
 	harness.Await(t, "the worker is ready", a.isReady)
 	require.Zero(t, a.exit.Load())
+}
+
+func TestLogin_OfAnotherPoolMattersOnlyOnceAStepIsRefused(t *testing.T) {
+	t.Parallel()
+	b := newBank(t, true)
+	b.d.Exec(t, b.d.AdminURL, `create role reports login password 'secret' in role "`+b.d.Owner.Name+`"`)
+	var reports *pgxpool.Pool
+	b.scripts = map[string]transfer{
+		"order":  {execute(addOrder, "debit"), inTurn()},
+		"report": {func(ctx context.Context, _ *plainApp, _ string) error { return reports.Ping(ctx) }, inTurn()},
+	}
+	a, o := b.open(t, patient()), harness.Watch(t, b.d)
+	reports = a.configuredPool(t, func(c *pgxpool.Config) { c.ConnConfig.User, c.ConnConfig.Password = "reports", "secret" })
+	require.NoError(t, reports.Ping(t.Context()))
+
+	b.d.Exec(t, b.d.AdminURL, `alter role reports valid until 'yesterday'`)
+	reports.Reset()
+	require.Error(t, reports.Ping(t.Context()))
+	<-time.After(patient().LeaseCheck) // for a trial of the logins
+	require.Zero(t, a.log.count(event.Coordination, event.Authentication))
+	for _, id := range b.submit(t, a, "order") {
+		require.Equal(t, "SUCCESS", endOf(t, o, id), id)
+	}
+
+	ids := b.submit(t, a, "report")
+	harness.Await(t, "the worker reports the refusal", func() bool { return a.log.count(event.Coordination, event.Authentication) > 0 })
+	b.d.Exec(t, b.d.AdminURL, `alter role reports valid until 'infinity'`)
+	for _, id := range ids {
+		require.Equal(t, "SUCCESS", endOf(t, o, id), id)
+		require.Equal(t, "1", o.Text(t, attemptsOf, id), id)
+	}
+}
+
+func TestLogin_ARefusalIsNotBlamedOnTheProbeOrTheScan(t *testing.T) {
+	t.Parallel()
+	b := newBank(t, false)
+	c := config(b.d)
+	c.DatabaseURL, c.Timing = b.url+"&pool_max_conn_lifetime=1s", scaled(0.25)
+	r := open(t, c)
+	require.NoError(t, r.Launch(t.Context()))
+
+	b.changePassword(t, "another")
+	harness.Await(t, "the watchdog names the login", func() bool { return r.log.count(event.Watchdog, event.Authentication) == 1 })
 }

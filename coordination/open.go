@@ -170,7 +170,7 @@ func (r *Runtime) acquire(ctx context.Context) error {
 		Control: r.control, Log: r.log,
 		Renewed: func(sent time.Time) { r.watchdog.Progress(partRenewal, sent) },
 		Lost:    func(error) { r.watchdog.Trip(event.LeaseLost) },
-		Failed:  r.watchdog.Excuse, Check: r.checkRuns, Patient: r.patient, AwaySince: awaySince(),
+		Failed:  r.noteOutage, Check: r.checkRuns, Patient: r.patient, AwaySince: awaySince(),
 	})
 	if err != nil {
 		return err

@@ -22,6 +22,7 @@ func (r *Runtime) checkRuns(ctx context.Context, tx pgx.Tx, change lease.Change)
 	if !r.mayRun.Load() {
 		return nil
 	}
+	r.outages.Note()
 	if change.Intact {
 		r.logChange(ctx, change, 0, 0)
 		return nil
@@ -69,6 +70,12 @@ func (r *Runtime) awaitDatabase() {
 		case <-time.After(r.config.Timing.LeaseCheckRetry):
 		}
 	}
+}
+
+// noteOutage records that a renewal has failed, or that a login is refused.
+func (r *Runtime) noteOutage() {
+	r.outages.Note()
+	r.watchdog.Excuse()
 }
 
 // excuseOutage tells the watchdog that the database could not serve this process, if that is what err says.

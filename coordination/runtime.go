@@ -15,6 +15,7 @@ import (
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/internal/dispatch"
 	"github.com/kesita/platform/coordination/internal/early"
+	"github.com/kesita/platform/coordination/internal/outages"
 	"github.com/kesita/platform/coordination/internal/plain"
 	"github.com/kesita/platform/coordination/internal/runfence"
 	"github.com/kesita/platform/coordination/internal/signin"
@@ -84,6 +85,7 @@ type Runtime struct {
 	early  early.Lease
 	// loginWatch notices when those logins or Kesita's own are refused.
 	loginWatch *loginWatch
+	outages    outages.Signs
 	// sandbox is where replays run.
 	sandbox *undocumented.Sandbox
 
@@ -251,6 +253,9 @@ func (r *Runtime) checkLease(ctx context.Context) (time.Duration, error) {
 
 func (r *Runtime) isOutage(ctx context.Context, err error) bool {
 	if signin.Refused(err) { // the source of a password may have refused it, which no connection sees
+		if r.runs.inRun(ctx) || undocumented.InStep() {
+			r.loginWatch.needed.Store(refusedUser(err), true)
+		}
 		r.loginWatch.suspect()
 	}
 	return r.lease.IsOutage(ctx, err)

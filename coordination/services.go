@@ -119,7 +119,7 @@ func (r *Runtime) retention() time.Duration {
 func (r *Runtime) begin(ctx context.Context, queues []string, watch monitor.Config, more ...loop.Service) {
 	r.warnOfIgnoredLimits(ctx)
 	r.warnOfUnreviewedSDK(ctx)
-	r.startServices(context.WithoutCancel(ctx), watch, more)
+	r.startServices(r.outages.CarriedBy(context.WithoutCancel(ctx)), watch, more)
 	r.launched = true
 	r.health.Launched(r.Readiness())
 	r.log.Info(ctx, event.Startup, event.Started, slog.String("application", r.config.Application),
@@ -166,15 +166,16 @@ func (r *Runtime) startServices(ctx context.Context, watch monitor.Config, more 
 	r.peers = loop.Group{scan.WatchPeers(recovery.Watch{
 		Lease: r.lease, Journal: r.journal, MayVanish: !r.config.NoEarlyTakeover, Silence: r.settings.silence, Polled: r.polled,
 	})}
+	listened := loop.Failing(r.log, "notifications", r.config.Timing.Blind())
 	r.services = loop.Group{
 		scan,
 		recovery.NewClaims(lost),
 		recovery.NewQuarantine(lost),
 		recovery.NewRetention(lost),
 		r.timers,
-		loop.New(loop.Every(r.config.Timing.LeaseCheckRetry), loop.Lasting(r.log, "notifications", r.config.Timing.Blind(), func(ctx context.Context) error {
-			return r.dispatch.Listen(ctx, r.sdkPool)
-		})),
+		loop.New(loop.Every(r.config.Timing.LeaseCheckRetry), func(ctx context.Context) {
+			listened(ctx, r.dispatch.Listen(ctx, r.sdkPool, func() { listened(ctx, nil) }))
+		}),
 		r.probe,
 		duringDrain{r.loginWatch},
 		loop.New(loop.Every(r.config.Timing.Scan), r.excuseLockWaits),
@@ -195,7 +196,7 @@ func (r *Runtime) startServices(ctx context.Context, watch monitor.Config, more 
 func (r *Runtime) slowSteps(atLeast time.Duration) []journal.StepReport {
 	steps := r.host.Steps(atLeast)
 	for id, retry := range r.progress.Retries() {
-		if age, pause := time.Since(retry.Began), time.Until(retry.Next); age >= atLeast {
+		if age, pause := time.Since(retry.Began), time.Until(retry.Next); age >= atLeast && -pause < r.config.Timing.LongTry() {
 			report := journal.StepReport{
 				WorkflowID: id, Step: errortext.Storable(retry.Step), AgeMS: age.Milliseconds(), Try: retry.Try, Pausing: pause > 0,
 				Fault: errortext.Withheld, Error: errortext.Storable(retry.Error), NextMS: pause.Milliseconds(),

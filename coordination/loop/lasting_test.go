@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/coordination/event"
+	"github.com/kesita/platform/coordination/internal/outages"
 	"github.com/kesita/platform/coordination/loop"
 )
 
@@ -37,6 +38,27 @@ func TestAFailureThatLastsIsSaidOnceUntilASuccess(t *testing.T) {
 		pass(7, 1)
 		pass(5, 2)
 		require.Contains(t, out.String(), `"level":"ERROR"`)
+	})
+}
+
+func TestTwoOutagesAreNoLastingFailure(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var out bytes.Buffer
+		var signs outages.Signs
+		report := loop.Failing(event.New(event.JSON(&out, 0)), "monitor", 50*time.Second)
+		fail := func() {
+			report(signs.CarriedBy(t.Context()), errors.New("refused"))
+			<-time.After(time.Minute)
+		}
+		for range 2 {
+			fail()
+			signs.Note()
+		}
+		fail()
+		require.Empty(t, out.String())
+		fail()
+		require.Contains(t, out.String(), "observation_stalled", "no outage explains the last two failures")
 	})
 }
 

@@ -36,7 +36,7 @@ func (h *Host) isTemporary(ctx context.Context, err error) bool {
 	_, tooSlow := errors.AsType[*timeLimitError](nameTimeLimit(err, h.config.Timing))
 	switch {
 	case signin.Refused(err):
-		return true
+		return h.config.IsOutage == nil || h.config.IsOutage(ctx, err) // which learns that a step needs this login
 	case !pgerr.Heals(err), tooSlow:
 		return false
 	case ours, pgerr.Of(err) == pgerr.Transient:

@@ -17,7 +17,8 @@ func digestOf(name string) string {
 
 // Listen opens the gates whenever the database announces work, until ctx ends or the connection is lost. It occupies one connection of the
 // pool, and returns an error only if it could not begin to listen. Until it is called again, the queues are polled at their interval.
-func (d *Dispatcher) Listen(ctx context.Context, pool *pgxpool.Pool) error {
+// It calls begun as soon as it listens.
+func (d *Dispatcher) Listen(ctx context.Context, pool *pgxpool.Pool, begun func()) error {
 	pooled, err := pool.Acquire(ctx)
 	if err != nil {
 		return fmt.Errorf("connect to listen for work: %w", err)
@@ -28,6 +29,7 @@ func (d *Dispatcher) Listen(ctx context.Context, pool *pgxpool.Pool) error {
 	if _, err := conn.Exec(ctx, queries.Get("listen_for_work")); err != nil {
 		return fmt.Errorf("listen for work: %w", err)
 	}
+	begun()
 	d.wake(announced, "") // for what was committed while nobody listened
 	for {
 		notification, err := conn.WaitForNotification(ctx)

@@ -33,9 +33,8 @@ func TestStagingOnASubscription(t *testing.T) {
 		{"OneReplicaIsRefusedAtPlanTime", s.oneReplicaIsRefused},
 		{"ARevokedWorkerWritesNothingAndEnds", s.aRevokedWorkerEnds},
 		{"ARevisionRollsInUnderLoad", s.aRevisionRollsInUnderLoad},
-		// The outage whose alerts are counted comes first. Otherwise a check that runs once a minute could fail in both, and count as stalled.
-		{"TheDatabaseIsAwayForThreeMinutes", s.theDatabaseIsAwayForThreeMinutes},
 		{"TheDatabaseIsAwayForTenSeconds", s.theDatabaseIsAwayForTenSeconds},
+		{"TheDatabaseIsAwayForThreeMinutes", s.theDatabaseIsAwayForThreeMinutes},
 		{"OneIsKilledAndOneIsFrozen", s.oneIsKilledAndOneIsFrozen},
 	})
 }
