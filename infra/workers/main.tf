@@ -43,6 +43,8 @@ module "service" {
 
   service            = each.value.service
   image              = local.images[local.worker_image[each.value.service]]
+  command            = local.worker_start[each.value.service].command
+  args               = local.worker_start[each.value.service].args
   database           = { host = each.value.host, name = local.databases[each.value.service].name, worker = local.databases[each.value.service].logins.worker, entra = each.value.entra }
   managed_identities = { worker = var.foundation.identities[each.value.service], migration = var.foundation.identities["${each.value.service}-migration"] }
   secrets            = merge(var.foundation.services[each.value.service].secrets, each.value.entra ? {} : { PGPASSWORD = local.passwords[each.value.service][each.value.adopted == null ? "worker" : "owner"] })
@@ -55,6 +57,8 @@ module "service" {
     image           = local.images[local.migration_image[each.value.service]]
     owner           = local.databases[each.value.service].logins.owner
     args            = local.migration_args[each.value.service]
+    command         = local.migration_start[each.value.service].command
+    skip_for        = each.value.migration.skip_for
     timeout_seconds = each.value.migration.timeout_seconds
 
     environment_variables = merge(
@@ -73,6 +77,8 @@ module "service" {
   earlier_versions = {
     for version, earlier in each.value.earlier_versions : version => {
       image                 = "${var.foundation.registry.login_server}/${local.worker_image[each.value.service]}@${earlier.digest}"
+      command               = earlier.command
+      args                  = earlier.args
       replicas              = earlier.replicas
       environment_variables = earlier.environment_variables
     }
@@ -113,6 +119,7 @@ module "console" {
 
   image                        = lookup(local.images, local.console_image, "") # var.release is refused without it, but tflint evaluates this first
   program                      = local.console_image
+  command                      = local.console_start.command
   behind_sign_in               = var.console.behind_sign_in
   managed_identity_resource_id = var.foundation.identities["console"].resource_id
   database_host                = local.database.host

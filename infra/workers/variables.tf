@@ -22,9 +22,11 @@ variable "foundation" {
 }
 
 variable "release" {
-  description = "Digests of the images, by their names in the registry: those that `services` and `console` use."
-  type        = object({ images = map(object({ digest = string })) })
-  nullable    = false
+  description = "Digests of the images, by their names in the registry: those that `services` and `console` use. An image's `command` and `args` say how it starts, unless `services` or `console` do. `user` has no effect, because Container Apps runs an image as its own user."
+  type = object({
+    images = map(object({ digest = string, command = optional(list(string)), args = optional(list(string)), user = optional(number) }))
+  })
+  nullable = false
 
   validation {
     condition     = alltrue([for name in local.needed_images : can(regex("^sha256:[0-9a-f]{64}$", var.release.images[name].digest))])
@@ -41,11 +43,14 @@ variable "runbook_base_url" {
 variable "services" {
   description = "The services, by the name of their schema. `image` is a name in `release`, by default the service's. `migration.image` defaults to `kesita` if the release has it, else to the service's image. With `entra` the workers sign in to the database without a password (docs/azure-tasks.md). `database` defaults to the service's name, and each of `logins` to DATABASE_ROLE. An `adopted` application has only the login `logins.owner`, by default its database's name, and `adopted.database_host` if its server is not the foundation's. `earlier_versions` have a `digest` of the service's image. `autoscaling = {}` switches the scale rule on. For the other members see modules/worker_service."
   type = map(object({
-    image = optional(string)
+    image   = optional(string)
+    command = optional(list(string))
+    args    = optional(list(string))
     migration = optional(object({
       image                 = optional(string)
       args                  = optional(list(string))
       environment_variables = optional(map(string), {})
+      skip_for              = optional(set(string))
       timeout_seconds       = optional(number)
     }), {})
     database = optional(string)
@@ -62,6 +67,8 @@ variable "services" {
     }))
     earlier_versions = optional(map(object({
       digest                = string
+      command               = optional(list(string))
+      args                  = optional(list(string))
       replicas              = optional(number)
       environment_variables = optional(map(string))
     })), {})
@@ -159,8 +166,8 @@ variable "alert_tuning" {
 }
 
 variable "console" {
-  description = "Whether the console runs, and the name of its image in `release`: `kesita`, or that of a service which has the operator's commands. If the release has no `kesita` and all services have one image, that image takes its place. For `behind_sign_in` see modules/console."
-  type        = object({ enabled = optional(bool, true), image = optional(string, "kesita"), behind_sign_in = optional(bool, false) })
+  description = "Whether the console runs, and the name of its image in `release`: `kesita`, or that of a service which has the operator's commands. If the release has no `kesita` and all services have one image, that image takes its place. For `command` and `behind_sign_in` see modules/console."
+  type        = object({ enabled = optional(bool, true), image = optional(string, "kesita"), command = optional(list(string)), behind_sign_in = optional(bool, false) })
   default     = {}
   nullable    = false
 }

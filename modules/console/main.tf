@@ -20,7 +20,9 @@ locals {
 
   secrets = merge({ for name, login in local.logins : "${name}_PASSWORD" => login.password }, { CONSOLE_TOKEN = var.token_secret_id })
 
-  variables = merge({ for name, login in local.logins : "${name}_URL" => login.url }, var.installation == null ? {} : { KESITA_INSTALLATION = var.installation }, {
+  adoption_variables = anytrue(values(var.databases)[*].adopted) ? { KESITA_COMMAND = "console" } : {}
+
+  variables = merge({ for name, login in local.logins : "${name}_URL" => login.url }, local.adoption_variables, var.installation == null ? {} : { KESITA_INSTALLATION = var.installation }, {
     CONSOLE_NAME     = trimsuffix(var.name, "-console")
     SECRETS_REVISION = substr(sha256(jsonencode(local.secrets)), 0, 16) # a new secret alone would reach no running replica
     KESITA_SERVICES  = join(",", keys(var.services))                    # kesita looks for the databases of these, besides those that it was built with
@@ -70,11 +72,12 @@ resource "azurerm_container_app" "this" {
     max_replicas = 1
 
     container {
-      name   = "console"
-      image  = var.image
-      args   = concat(["console", "--address", ":${local.port}"], var.behind_sign_in ? ["--behind-sign-in"] : [])
-      cpu    = 0.25
-      memory = "0.5Gi"
+      name    = "console"
+      image   = var.image
+      command = var.command
+      args    = concat(["console", "--address", ":${local.port}"], var.behind_sign_in ? ["--behind-sign-in"] : [])
+      cpu     = 0.25
+      memory  = "0.5Gi"
 
       dynamic "env" {
         for_each = local.variables

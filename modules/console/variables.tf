@@ -63,6 +63,12 @@ variable "behind_sign_in" {
   nullable    = false
 }
 
+variable "command" {
+  description = "What starts the program, without any subcommand, such as `[\"/app/orders\"]`. It replaces the image's ENTRYPOINT, and `program` in the output `access`."
+  type        = list(string)
+  default     = null
+}
+
 variable "databases" {
   description = "For each service, what differs from the defaults: the host `database_host`, a database with the service's name, and the logins SERVICE_reader, SERVICE_worker and SERVICE_owner. With `adopted`, `logins.reader` is the only login."
   type = map(object({

@@ -23,7 +23,8 @@ read_app "/revisions/$revision"
 template=$(printf '%s\n%s' "$job" "$answer" | jq -cs --arg kept "$KEPT_VERSIONS" '
   map(.properties.template.containers[0]) as [$check, $worker]
   | ($worker.env + [$check.env[] | select(.name == "KESITA_REPLAY")] + [{name: "KESITA_KEPT_VERSIONS", value: $kept}]) as $variables
-  | {containers: [{name: $check.name, args: $check.args, resources: $check.resources, image: $worker.image, env: $variables}]}')
+  | (if any($check.env[]; .name == "KESITA_REPLAY") then $worker.args else $check.args end) as $args
+  | {containers: [{name: $check.name, command: $worker.command, args: $args, resources: $check.resources, image: $worker.image, env: $variables}]}')
 
 if [ "$(printf %s "$answer" | jq '.properties.template.containers[0].volumeMounts | length')" = 0 ]; then
   export JOB_TEMPLATE="$template"

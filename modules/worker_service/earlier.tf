@@ -43,10 +43,12 @@ resource "azurerm_container_app" "earlier" {
     termination_grace_period_seconds = local.grace_seconds
 
     container {
-      name   = replace(var.service, "_", "-")
-      image  = each.value.image
-      cpu    = var.cpu
-      memory = "${2 * var.cpu}Gi"
+      name    = replace(var.service, "_", "-")
+      image   = each.value.image
+      command = each.value.command == null ? var.command : each.value.command
+      args    = each.value.args == null ? var.args : each.value.args
+      cpu     = var.cpu
+      memory  = "${2 * var.cpu}Gi"
 
       dynamic "env" {
         for_each = merge(var.environment_variables, each.value.environment_variables, local.derived, { KESITA_EARLIER_VERSION = "true" })

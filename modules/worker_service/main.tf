@@ -66,10 +66,12 @@ resource "azurerm_container_app" "this" {
     }
 
     container {
-      name   = replace(var.service, "_", "-")
-      image  = var.image
-      cpu    = var.cpu
-      memory = "${2 * var.cpu}Gi"
+      name    = replace(var.service, "_", "-")
+      image   = var.image
+      command = var.command
+      args    = var.args
+      cpu     = var.cpu
+      memory  = "${2 * var.cpu}Gi"
 
       dynamic "env" {
         for_each = local.variables

@@ -5,6 +5,14 @@ locals {
     [for table in var.adopted.tables : ["--table", table]],
   ]))
 
+  migration_command = try(coalesce(var.migration.command), var.migration.image == var.image ? var.command : null, null)
+  migration_digest  = try(split("@", var.migration.image)[1], "")
+
+  # Without --yes, adopt checks the database and changes nothing.
+  skipped_migration_args = var.adopted == null ? ["migrate", "--help"] : ["adopt", "--application", coalesce(var.adopted.application, var.service)]
+
+  adoption_variables = var.adopted == null ? {} : { KESITA_COMMAND = "adopt", KESITA_IMAGE_DIGEST = local.migration_digest }
+
   handover = var.previous_installation == null ? {} : { KESITA_PREVIOUS_INSTALLATION = var.previous_installation }
 }
 
@@ -50,14 +58,15 @@ resource "azurerm_container_app_job" "migration" {
 
   template {
     container {
-      name   = "migrate"
-      image  = var.migration.image
-      args   = local.migration_args
-      cpu    = 0.25
-      memory = "0.5Gi"
+      name    = "migrate"
+      image   = var.migration.image
+      command = local.migration_command
+      args    = contains(var.migration.skip_for, local.migration_digest) ? local.skipped_migration_args : local.migration_args
+      cpu     = 0.25
+      memory  = "0.5Gi"
 
       dynamic "env" {
-        for_each = merge(var.migration.environment_variables, local.installation, local.handover, { DATABASE_URL = "postgres://${var.migration.owner}@${local.database}" })
+        for_each = merge(var.migration.environment_variables, local.installation, local.handover, local.adoption_variables, { DATABASE_URL = "postgres://${var.migration.owner}@${local.database}" })
         content {
           name  = env.key
           value = env.value
@@ -85,7 +94,7 @@ resource "azurerm_container_app_job" "migration" {
 resource "terraform_data" "migration" {
   count = length(azurerm_container_app_job.migration)
 
-  triggers_replace = [azurerm_container_app_job.migration[0].id, var.migration, var.database, local.migration_args, local.installation, local.handover]
+  triggers_replace = [azurerm_container_app_job.migration[0].id, var.migration, var.database, local.migration_command, local.migration_args, local.installation, local.handover]
 
   provisioner "local-exec" {
     command     = "sh run-job.sh"

@@ -3,7 +3,7 @@ locals {
   replay_wait_seconds    = local.replay_timeout_seconds + 300 # and the job's start
 
   # A service's image from before the check refuses the arguments at once, whereas it would ignore the variable and become a worker.
-  replay_args = var.adopted == null ? ["replay", "gate"] : null
+  replay_args = var.adopted == null ? ["replay", "gate"] : var.args
   replay_variables = merge(
     local.variables,
     var.adopted == null ? {} : { KESITA_REPLAY = "gate" },
@@ -53,11 +53,12 @@ resource "azurerm_container_app_job" "replay_check" {
 
   template {
     container {
-      name   = "replay-check"
-      image  = var.image
-      args   = local.replay_args
-      cpu    = var.cpu
-      memory = "${2 * var.cpu}Gi"
+      name    = "replay-check"
+      image   = var.image
+      command = var.command
+      args    = local.replay_args
+      cpu     = var.cpu
+      memory  = "${2 * var.cpu}Gi"
 
       dynamic "env" {
         for_each = local.replay_variables
@@ -106,7 +107,7 @@ resource "terraform_data" "replay_check" {
   count = length(azurerm_container_app_job.replay_check)
 
   # A new secret alone starts no check: the migration has changed the password by then, and a refusal would lock the old workers out.
-  triggers_replace = [var.image, { for name, value in local.replay_variables : name => value if name != "SECRETS_REVISION" }]
+  triggers_replace = [var.image, var.command, var.args, { for name, value in local.replay_variables : name => value if name != "SECRETS_REVISION" }]
 
   provisioner "local-exec" {
     command     = "sh run-job.sh"

@@ -47,15 +47,22 @@ variable "managed_identities" {
 }
 
 variable "migration" {
-  description = "The job that migrates the database before the app changes; null if you migrate elsewhere. PGPASSWORD of its `secrets` is the password of `owner`. `args` default to those of `kesita migrate`, or of `kesita adopt` with `adopted`; the service's own image takes `[\"migrate\"]`."
+  description = "The job that migrates the database before the app changes; null if you migrate elsewhere. PGPASSWORD of its `secrets` is the password of `owner`. `args` default to those of `kesita migrate`, or of `kesita adopt` with `adopted`; the service's own image takes `[\"migrate\"]`. For the workers' image, `command` defaults to theirs. An image whose digest is in `skip_for` migrates nothing."
   type = object({
     image                 = string
     owner                 = string
     secrets               = map(string)
     environment_variables = optional(map(string), {})
     args                  = optional(list(string))
+    command               = optional(list(string))
+    skip_for              = optional(set(string), [])
     timeout_seconds       = optional(number, 1800)
   })
+
+  validation {
+    condition     = alltrue([for digest in try(var.migration.skip_for, []) : can(regex("^sha256:[0-9a-f]{64}$", digest))])
+    error_message = "An image in migration.skip_for is not named by its digest. Write only sha256: and 64 digits 0-9a-f."
+  }
 
   validation {
     condition     = var.migration == null || can(regex(local.image_pattern, var.migration.image))
@@ -174,6 +181,12 @@ variable "adopted" {
   }
 }
 
+variable "args" {
+  description = "The arguments with which the program becomes a worker, such as `[\"serve\"]`. The replay check of an adopted application gets them too. Default: the image's CMD, unless `command` is set."
+  type        = list(string)
+  default     = null
+}
+
 variable "autoscaling" {
   description = "Scales between `replicas.min` and `replicas.max` on the number of workers that the backlog needs. `url` is the console's `/scaling/SERVICE`. `token` is the versioned Key Vault ID of the console's token, which the worker's identity must be allowed to read."
   type        = object({ url = string, token = string })
@@ -188,6 +201,12 @@ variable "autoscaling" {
     condition     = var.autoscaling == null || can([regex("^https://", var.autoscaling.url), regex(local.secret_pattern, var.autoscaling.token)])
     error_message = "autoscaling has an address without TLS, or a token that is not a versioned secret ID. Write https://CONSOLE/scaling/SERVICE and https://VAULT.vault.azure.net/secrets/NAME/VERSION."
   }
+}
+
+variable "command" {
+  description = "What starts the program of `image`, without any subcommand, such as `[\"/app/orders\"]`. Default: the image's ENTRYPOINT."
+  type        = list(string)
+  default     = null
 }
 
 variable "cpu" {
@@ -214,9 +233,11 @@ variable "drain_seconds" {
 }
 
 variable "earlier_versions" {
-  description = "Application versions whose workers keep running to finish their work, each in an app of its own. They have the current settings, overridden by `environment_variables`. They are ready before the main app changes. With `replay_check`, removing a version fails while that would leave work without a worker."
+  description = "Application versions whose workers keep running to finish their work, each in an app of its own. They have the current settings, overridden by `environment_variables`, `command` and `args`; an empty list stands for the image's own. They are ready before the main app changes. With `replay_check`, removing a version fails while that would leave work without a worker."
   type = map(object({
     image                 = string
+    command               = optional(list(string))
+    args                  = optional(list(string))
     replicas              = optional(number, 2)
     environment_variables = optional(map(string), {})
   }))

@@ -6,8 +6,10 @@ variable "foundation" {
 
 variable "release" {
   description = "Which images run: release.auto.tfvars.json, which holds nothing else."
-  type        = object({ images = map(object({ digest = string })) })
-  nullable    = false
+  type = object({
+    images = map(object({ digest = string, command = optional(list(string)), args = optional(list(string)), user = optional(number) }))
+  })
+  nullable = false
 }
 
 variable "runbook_base_url" {

@@ -73,3 +73,22 @@ run "refuses_a_console_whose_image_is_not_in_the_release" {
 
   expect_failures = [var.release]
 }
+
+run "the_release_says_how_an_image_starts_unless_the_service_does" {
+  command = plan
+
+  variables {
+    release  = { images = { for name, image in var.release.images : name => merge(image, { command = ["/app/${name}"], args = ["serve"] }) } }
+    services = { orders = { args = ["work"] }, search = {} }
+  }
+
+  assert {
+    condition     = [for start in local.worker_start : join(" ", start.command, start.args)] == ["/app/orders work", "/app/search serve"]
+    error_message = "a service's own arguments take precedence"
+  }
+
+  assert {
+    condition     = endswith(output.access, "'/app/kesita shell'")
+    error_message = "the prompt has the command of the console's image"
+  }
+}

@@ -214,3 +214,13 @@ run "refuses_a_journal_without_connections" {
 
   expect_failures = [var.adopted]
 }
+
+run "a_skipped_migration_is_named_by_its_digest" {
+  command = plan
+
+  variables {
+    migration = merge(var.migration, { skip_for = ["v1"] })
+  }
+
+  expect_failures = [var.migration]
+}

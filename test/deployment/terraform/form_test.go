@@ -57,7 +57,7 @@ func TestNoMirrorOrStateIsCommitted(t *testing.T) {
 }
 
 // A promotion changes one file, and nothing else can hide in it.
-func TestAReleaseHoldsDigestsOnly(t *testing.T) {
+func TestAReleaseHoldsOnlyItsImages(t *testing.T) {
 	t.Parallel()
 	for _, environment := range files(t, "environments", "/release.auto.tfvars.json") {
 		text, err := os.ReadFile(filepath.Join(source, environment))
@@ -65,7 +65,9 @@ func TestAReleaseHoldsDigestsOnly(t *testing.T) {
 		var held struct {
 			Release struct {
 				Images map[string]struct {
-					Digest string `json:"digest"`
+					Digest        string `json:"digest"`
+					Command, Args []string
+					User          int
 				} `json:"images"`
 			} `json:"release"`
 		}

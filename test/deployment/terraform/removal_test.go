@@ -32,13 +32,14 @@ func TestRemovalCheck_RunsTheRunningImageWithItsVolumes(t *testing.T) {
 	resources := put(cloud.Subscription()+"/resourceGroups/shop", arm.Document{}) + "/providers/"
 	environment := put(resources+catalog.Environment+"/shop", arm.Document{})
 	identity := put(resources+catalog.Identity+"/shop", arm.Document{})
-	workload := func(image string) arm.Document {
+	workload := func(image string, variables ...any) arm.Document {
 		return arm.Document{
 			"identity": object{"type": "UserAssigned", "userAssignedIdentities": object{identity: object{}}},
 			"properties": object{"environmentId": environment, "template": object{
 				"volumes": []any{object{"name": "models", "storageType": "EmptyDir"}},
 				"containers": []any{object{
-					"name": "orders", "image": image, "resources": object{"cpu": 0.5, "memory": "1Gi"}, "env": []any{},
+					"name": "orders", "image": image, "resources": object{"cpu": 0.5, "memory": "1Gi"},
+					"command": []any{image + "/app"}, "args": []any{image + "/serve"}, "env": append([]any{}, variables...),
 					"volumeMounts": []any{object{"volumeName": "models", "mountPath": "/models"}},
 				}},
 			}},
@@ -46,7 +47,7 @@ func TestRemovalCheck_RunsTheRunningImageWithItsVolumes(t *testing.T) {
 	}
 	app := put(resources+catalog.App+"/orders", workload("example.com/running"))
 	put(app+"/revisions/"+cloud.Find(app).Text("properties", "latestReadyRevisionName"), workload("example.com/running"))
-	check := put(resources+catalog.Job+"/orders-chk", workload("example.com/refused"))
+	check := put(resources+catalog.Job+"/orders-chk", workload("example.com/refused", object{"name": "KESITA_REPLAY", "value": "gate"}))
 
 	jobs := func() []arm.Document { return cloud.Below(cloud.Subscription(), catalog.Job) }
 	run := func() (string, error) {
@@ -72,7 +73,9 @@ func TestRemovalCheck_RunsTheRunningImageWithItsVolumes(t *testing.T) {
 	container := ran.job.Objects("properties", "template", "containers")[0]
 	require.Equal(t, "example.com/running", container.Text("image"))
 	require.Equal(t, "/models", container.Objects("volumeMounts")[0].Text("mountPath"))
-	require.Equal(t, "v2", container.Objects("env")[0].Text("value"))
+	require.Equal(t, "v2", container.Objects("env")[1].Text("value"))
+	require.Equal(t, []string{"example.com/running/app"}, container.Texts("command"))
+	require.Equal(t, []string{"example.com/running/serve"}, container.Texts("args"))
 	require.Eventually(t, func() bool { return len(jobs()) == 1 }, time.Minute, time.Second/10, "the temporary job is deleted")
 
 	cloud.Fault(arm.Fault{Method: http.MethodPost, Type: catalog.Job, Answer: arm.Refuse("Busy", "Not now.")})
