@@ -24,4 +24,8 @@ resource "kubernetes_config_map_v1" "alerts" {
   }
 
   data = { "rules.yml" = module.alerts.rules }
+
+  lifecycle {
+    ignore_changes = [metadata[0].annotations]
+  }
 }

@@ -19,7 +19,7 @@ locals {
   budget_advice = concat(
     [for name in local.with_api : "Lower BUSINESS_CONNECTIONS and JOURNAL_CONNECTIONS in the environment_variables of ${name}."],
     [for name in local.adopted : "Set extra_connections of ${name} to the size of its own pools; 10 is assumed."],
-    [for name in local.adopted : "Give ${name} a smaller dbos.Config.SystemDBPool, and set adopted.journal_connections to its size plus 1; 20 is assumed."],
+    [for name in local.adopted : "Give ${name} a smaller dbos.Config.SystemDBPool, and set its journal_connections to that size plus 1; 20 is assumed."],
     [for name in keys(local.budgeted) : "Lower the replicas of ${name}." if module.service[name].replicas.max > 2],
     [for name in keys(local.budgeted) : "Remove earlier_versions of ${name} whose work is done, or use move_workflows." if length(merge(var.services[name].earlier_versions, var.foundation.services[name].earlier_versions)) > 0],
     ["Lower other_connections, if other programs, the console and people need fewer."],

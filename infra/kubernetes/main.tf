@@ -107,6 +107,8 @@ module "service" {
 
   service = each.value.service
   image   = local.images[local.worker_image[each.value.service]]
+  command = local.worker_start[each.value.service].command
+  args    = local.worker_start[each.value.service].args
   secrets = merge(each.value.site.secrets, { PGPASSWORD = local.passwords[each.value.service][each.value.adopted == null ? "worker" : "owner"] })
 
   database = {
@@ -120,6 +122,10 @@ module "service" {
   migration = {
     image           = local.images[local.migration_image[each.value.service]]
     owner           = local.login_names[each.value.service].owner
+    command         = local.migration_start[each.value.service].command
+    run_as_user     = local.migration_start[each.value.service].user
+    skip_for        = each.value.migration.skip_for
+    show_failure    = each.value.migration.show_failure
     timeout_seconds = each.value.migration.timeout_seconds
     pod_annotations = each.value.migration.pod_annotations
     resources       = each.value.migration.resources
@@ -130,7 +136,7 @@ module "service" {
       "ADMIN_DATABASE_URL" => "postgres://${urlencode(administrator)}@${each.value.host}:${local.database.port}/${local.database.administrator_database}?sslmode=${local.sslmode}"
     })
 
-    secrets = merge({ PGPASSWORD = local.passwords[each.value.service].owner }, length(local.administrators[each.value.service]) == 0 ? {} : merge(
+    secrets = merge(each.value.migration.secrets, { PGPASSWORD = local.passwords[each.value.service].owner }, length(local.administrators[each.value.service]) == 0 ? {} : merge(
       { ADMIN_DATABASE_PASSWORD = local.administrator_password },
       { for login in ["worker", "api", "reader"] : upper("${each.value.service}_${login}_PASSWORD") => local.passwords[each.value.service][login] if each.value.adopted == null },
     ))
@@ -142,11 +148,15 @@ module "service" {
   resources                   = each.value.site.resources != null ? each.value.site.resources : each.value.resources
   volumes                     = merge(each.value.volumes, each.value.site.volumes)
   service_account_annotations = each.value.site.service_account_annotations
+  service_account_name        = each.value.site.service_account_name
   network_policy              = each.value.site.network_policy
+
+  environment_from_config_maps = each.value.site.environment_from_config_maps
+  environment_from_secrets     = each.value.site.environment_from_secrets
 
   earlier_versions = {
     for version, kept in merge(each.value.earlier_versions, each.value.site.earlier_versions) :
-    version => merge(kept, { image = "${var.foundation.registry.login_server}/${local.worker_image[each.value.service]}@${kept.digest}" })
+    version => merge(kept, { image = "${var.foundation.registry.login_server}/${local.worker_image[each.value.service]}@${kept.digest}", run_as_user = kept.user })
   }
 
   # The console's output would make each wait for the other.
@@ -168,7 +178,7 @@ module "service" {
   pod_annotations    = each.value.pod_annotations
   required_variables = each.value.required_variables
   secret_variables   = each.value.secret_variables
-  security_context   = each.value.security_context
+  security_context   = { run_as_user = local.worker_start[each.value.service].user, fs_group = try(each.value.security_context.fs_group, null) }
   sidecars           = each.value.sidecars
   timeouts           = each.value.timeouts
 }
@@ -186,13 +196,14 @@ module "console" {
   secrets_revision   = var.foundation.secrets_revision
   ephemeral_storage  = var.foundation.ephemeral_storage
   installation       = local.installation
-
-  # The console starts after the workers, and waits for no database.
-  start_seconds = var.start_seconds == null ? null : max(30, ceil(var.start_seconds / 2))
+  start_seconds      = var.start_seconds
 
   image                  = lookup(local.images, local.console_image, "") # var.release is refused without it, but tflint evaluates this first
-  program                = local.console_image
-  run_as_user            = var.console.run_as_user
+  program                = coalesce(var.console.program, local.console_image)
+  command                = local.console_start.command
+  run_as_user            = local.console_start.user
+  resources              = var.console.resources
+  service_account_name   = var.console.service_account_name
   database_host          = local.database.host
   database_port          = local.database.port
   certificate_authority  = local.database.certificate_authority

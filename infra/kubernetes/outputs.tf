@@ -17,7 +17,7 @@ output "connections" {
     error_message = <<-EOT
       The services may open ${local.wanted} connections (${join(", ", local.budget_items)}), and the server has ${local.database.connections}. Each worker counts twice, because a rollout can double them for a while, and one that gets no connection exits. Any of these helps:
 
-      - Raise max_connections of the server, and foundation.database.connections with it.
+      - Raise max_connections of the server, and the number of connections that you give this module.
       - ${join("\n- ", local.budget_advice)}
     EOT
   }
@@ -41,4 +41,9 @@ output "namespace" {
 output "scrape_configs" {
   description = "The two scrape jobs of this installation as YAML, for a Prometheus without the operator. The console's job reads its token from the file `kesita-NAMESPACE-NAME.token`."
   value       = yamlencode({ scrape_configs = local.scrape_configs })
+}
+
+output "service_accounts" {
+  description = "The name of the workers' ServiceAccount, for each key of `apps`."
+  value       = { for name, service in module.service : name => service.service_account }
 }

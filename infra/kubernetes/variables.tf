@@ -31,19 +31,25 @@ variable "foundation" {
       evict_unready       = optional(bool)
     }), {})
     services = optional(map(object({
-      database                    = optional(string)
-      logins                      = optional(object({ owner = optional(string), worker = optional(string), api = optional(string), reader = optional(string) }), {})
-      passwords                   = optional(map(object({ name = string, key = string })), {})
-      secrets                     = optional(map(object({ name = string, key = string })), {})
-      environment_variables       = optional(map(string), {})
-      service_account_annotations = optional(map(string), {})
-      replicas                    = optional(object({ min = optional(number, 2), max = optional(number) }))
-      resources                   = optional(object({ requests = optional(map(string)), limits = optional(map(string)) }))
-      volumes                     = optional(map(object({ path = string, config_map = optional(string), secret = optional(string), claim = optional(string), read_only = optional(bool) })), {})
-      further_databases           = optional(list(object({ host = string })), [])
-      network_policy              = optional(object({ from = list(object({ namespace = optional(string), pod_labels = optional(map(string)), cidr = optional(string) })) }))
+      database                     = optional(string)
+      logins                       = optional(object({ owner = optional(string), worker = optional(string), api = optional(string), reader = optional(string) }), {})
+      passwords                    = optional(map(object({ name = string, key = string })), {})
+      secrets                      = optional(map(object({ name = string, key = string })), {})
+      environment_variables        = optional(map(string), {})
+      service_account_name         = optional(string)
+      environment_from_config_maps = optional(list(string))
+      environment_from_secrets     = optional(list(string))
+      service_account_annotations  = optional(map(string), {})
+      replicas                     = optional(object({ min = optional(number, 2), max = optional(number) }))
+      resources                    = optional(object({ requests = optional(map(string)), limits = optional(map(string)) }))
+      volumes                      = optional(map(object({ path = string, config_map = optional(string), secret = optional(string), claim = optional(string), read_only = optional(bool) })), {})
+      further_databases            = optional(list(object({ host = string })), [])
+      network_policy               = optional(object({ from = list(object({ namespace = optional(string), pod_labels = optional(map(string)), cidr = optional(string) })) }))
       earlier_versions = optional(map(object({
         digest                = string
+        command               = optional(list(string))
+        args                  = optional(list(string))
+        user                  = optional(number)
         replicas              = optional(number)
         environment_variables = optional(map(string))
       })), {})
@@ -68,9 +74,11 @@ variable "foundation" {
 }
 
 variable "release" {
-  description = "Digests of the images, by their names in the registry: those that `services` and `console` use."
-  type        = object({ images = map(object({ digest = string })) })
-  nullable    = false
+  description = "Digests of the images, by their names in the registry: those that `services` and `console` use. An image's `command`, `args` and `user` say how it starts, unless `services` or `console` do."
+  type = object({
+    images = map(object({ digest = string, command = optional(list(string)), args = optional(list(string)), user = optional(number) }))
+  })
+  nullable = false
 
   validation {
     condition     = alltrue([for name in local.needed_images : can(regex("^sha256:[0-9a-f]{64}$", var.release.images[name].digest))])
@@ -85,13 +93,18 @@ variable "runbook_base_url" {
 }
 
 variable "services" {
-  description = "The services, by the name of their schema. `image` is a name in `release`, by default the service's. `migration.image` defaults to `kesita` if the release has it, else to the service's image, which must then have Kesita's commands. With `adopted.create_database`, the migration creates an adopted application's login and database as the foundation's administrator. The `digest` of an earlier version is one of the service's image. For the other members see modules/kubernetes_worker."
+  description = "The services, by the name of their schema. `image` is a name in `release`, by default the service's. `migration.image` defaults to `kesita` if the release has it, else to the service's image, which must then have Kesita's commands. With `adopted.create_database`, the migration creates an adopted application's login and database as the foundation's administrator. The `digest` of an earlier version is one of the service's image, and its `command`, `args` and `user` default to the current ones. For the other members see modules/kubernetes_worker."
   type = map(object({
-    image = optional(string)
+    image   = optional(string)
+    command = optional(list(string))
+    args    = optional(list(string))
     migration = optional(object({
       image                 = optional(string)
       args                  = optional(list(string))
       environment_variables = optional(map(string), {})
+      secrets               = optional(map(object({ name = string, key = string })), {})
+      skip_for              = optional(set(string))
+      show_failure          = optional(bool)
       timeout_seconds       = optional(number)
       pod_annotations       = optional(map(string))
       resources             = optional(object({ requests = optional(map(string)), limits = optional(map(string)) }))
@@ -109,6 +122,9 @@ variable "services" {
     }))
     earlier_versions = optional(map(object({
       digest                = string
+      command               = optional(list(string))
+      args                  = optional(list(string))
+      user                  = optional(number)
       replicas              = optional(number)
       environment_variables = optional(map(string))
     })), {})
@@ -161,7 +177,7 @@ variable "services" {
       for name, service in var.services :
       try(length(compact([for role, login in var.foundation.services[name].logins : login if role != "owner"])) == 0, true) if service.adopted != null
     ])
-    error_message = "An adopted application has one login. Write its name as logins.owner in foundation.services, and leave the other logins out."
+    error_message = "An adopted application has one login. Name it as the owner, and leave the other logins out."
   }
 
   validation {
@@ -174,7 +190,7 @@ variable "services" {
         ]),
       ] : length(distinct(names)) == length(names)
     ])
-    error_message = "foundation.services names a database or a login twice. Give each service a database of its own, and four logins of its own."
+    error_message = "A database or a login is named twice. Give each service a database of its own, and four logins of its own."
   }
 
   validation {
@@ -194,10 +210,18 @@ variable "alert_tuning" {
 }
 
 variable "console" {
-  description = "Whether the console runs, and the name of its image in `release`: `kesita`, or that of a service which has the operator's commands. If the release has no `kesita` and all services have one image, that image takes its place. Most alerts read the console's metrics, so `kesita release check` refuses a production without it."
-  type        = object({ enabled = optional(bool, true), image = optional(string, "kesita"), run_as_user = optional(number) })
-  default     = {}
-  nullable    = false
+  description = "Whether the console runs, and the name of its image in `release`: `kesita`, or that of a service which has the operator's commands. If the release has no `kesita` and all services have one image, that image takes its place. Most alerts read the console's metrics, so `kesita release check` refuses a production without it. `command` and `run_as_user` default to those of a service with the same image, and `program` to the image's name. For these and the other members see modules/kubernetes_console."
+  type = object({
+    enabled              = optional(bool, true)
+    image                = optional(string, "kesita")
+    command              = optional(list(string))
+    program              = optional(string)
+    run_as_user          = optional(number)
+    service_account_name = optional(string)
+    resources            = optional(object({ requests = optional(map(string)), limits = optional(map(string)) }))
+  })
+  default  = {}
+  nullable = false
 }
 
 variable "other_connections" {
@@ -216,7 +240,7 @@ variable "other_connections" {
 }
 
 variable "start_seconds" {
-  description = "How long a new worker may take to be scheduled, pulled and ready, before the apply fails; 1200 by default. The console gets half of it, and at least 30. With 100, a release that crashes at its start fails within three minutes, unless its migration, replay check or `drain_seconds` are long. See modules/kubernetes_worker."
+  description = "How long a new worker or console may take to be scheduled, pulled and ready, before the apply fails; by default 1200 for a worker and 600 for the console. Include the time that a new node takes. See modules/kubernetes_worker."
   type        = number
   default     = null
 }

@@ -24,6 +24,7 @@ const (
 	FailureMinutes       = "KESITA_FAILURE_MINUTES"
 	ShowErrors           = "KESITA_SHOW_ERRORS"
 	LogFormat            = "KESITA_LOG_FORMAT"
+	FailedMigrations     = "KESITA_FAILED_MIGRATIONS"
 	Services             = "KESITA_SERVICES"
 	TrustNetwork         = "KESITA_TRUST_NETWORK"
 	SigningKey           = "KESITA_SIGNING_KEY"
@@ -62,6 +63,10 @@ func general() []Variable {
 		{
 			Name: PreviousInstallation, Accepts: "an installation's name", ReadBy: []Program{ByMigration, ByOperator},
 			About: "the installation from which the database is handed over, as after a restore",
+		},
+		{
+			Name: FailedMigrations, Default: "0", Accepts: "a whole number", ReadBy: []Program{ByMigration},
+			About: "set by the Kubernetes Job; from 2 on, the migration does nothing and exits with 0, so that the apply can report the failures",
 		},
 		{
 			Name: DrainTime, Default: "15s", Accepts: "a duration from 0s to 30m", ReadBy: worker,

@@ -91,7 +91,7 @@ variable "tuning" {
 
   validation {
     condition     = alltrue([for key in keys(var.tuning) : contains(local.order, key)])
-    error_message = "tuning names an alert that does not exist. Write one of ${join(", ", local.order)}."
+    error_message = "The tuning names an alert that does not exist. Write one of ${join(", ", local.order)}."
   }
 
   validation {

@@ -32,6 +32,7 @@ locals {
     { for name, login in local.logins : "${name}_URL" => join(" ", formatlist("postgres://%s@%s?sslmode=${local.sslmode}", login.user, login.places)) },
     { for name in var.installation[*] : "KESITA_INSTALLATION" => name },
     { for authority in local.authority : "PGSSLROOTCERT" => "${local.authority_folder}/ca.crt" },
+    anytrue(values(var.services)[*].adopted) ? { KESITA_COMMAND = "console" } : {},
     { CONSOLE_NAME = trimsuffix(var.name, "-console"), KESITA_SERVICES = join(",", keys(var.services)) },
   )
 
@@ -61,11 +62,15 @@ resource "kubernetes_deployment_v1" "this" {
 
     template {
       metadata {
-        labels      = local.labels
-        annotations = { "kesita/secrets-revision" = substr(sha256(var.secrets_revision), 0, 16) }
+        labels = local.labels
+        annotations = {
+          "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes" = "kesita-tmp"
+          "kesita/secrets-revision"                                      = substr(sha256(var.secrets_revision), 0, 16)
+        }
       }
 
       spec {
+        service_account_name            = coalesce(var.service_account_name, "default") # with null, the provider would keep an earlier name
         automount_service_account_token = false
         enable_service_links            = false
         node_selector                   = var.scheduling.node_selector
@@ -102,6 +107,7 @@ resource "kubernetes_deployment_v1" "this" {
           name                       = "console"
           image                      = var.image
           image_pull_policy          = "IfNotPresent"
+          command                    = [for word in var.command : replace(word, "$", "$$")] # Kubernetes would expand $(NAME)
           args                       = ["console", "--address", ":${local.port}"]
           termination_message_policy = "FallbackToLogsOnError"
 
@@ -154,6 +160,11 @@ resource "kubernetes_deployment_v1" "this" {
               mount_path = local.authority_folder
               read_only  = true
             }
+          }
+
+          volume_mount {
+            name       = "kesita-tmp"
+            mount_path = "/tmp"
           }
 
           # Requests keep arriving until every node has taken the pod out of the Service, so SIGTERM waits for this answer.
@@ -218,6 +229,12 @@ resource "kubernetes_deployment_v1" "this" {
             }
           }
         }
+
+        volume {
+          name = "kesita-tmp"
+
+          empty_dir {}
+        }
       }
     }
   }
@@ -233,8 +250,10 @@ resource "kubernetes_deployment_v1" "this" {
   lifecycle {
     ignore_changes = [
       spec[0].template[0].metadata[0].annotations["kubectl.kubernetes.io/restartedAt"],
-      metadata[0].annotations["autopilot.gke.io/resource-adjustment"],
-      metadata[0].annotations["autopilot.gke.io/warden-version"],
+      spec[0].template[0].metadata[0].annotations["cattle.io/timestamp"],
+      spec[0].template[0].metadata[0].annotations["openshift.openshift.io/restartedAt"],
+      spec[0].template[0].metadata[0].annotations["reloader.stakater.com/last-reloaded-from"],
+      metadata[0].annotations,
     ]
 
     # The provider waits for any rollout to end, even one that undoes its own. Only the digest counts: a cluster may rewrite the registry.

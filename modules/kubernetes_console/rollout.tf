@@ -11,6 +11,7 @@ resource "kubernetes_config_map_v1" "rollout" {
   data = { attempt = local.attempt }
 
   lifecycle {
+    ignore_changes       = [metadata[0].annotations]
     replace_triggered_by = [kubernetes_deployment_v1.this]
   }
 }

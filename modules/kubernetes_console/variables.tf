@@ -62,6 +62,13 @@ variable "certificate_authority" {
   }
 }
 
+variable "command" {
+  description = "What starts the program, without any subcommand, such as `[\"/app/orders\"]`. Default: the image's ENTRYPOINT."
+  type        = list(string)
+  default     = []
+  nullable    = false
+}
+
 variable "database_port" {
   description = "Port of the database servers."
   type        = number
@@ -109,7 +116,7 @@ variable "pod_monitor" {
 }
 
 variable "program" {
-  description = "Name of the program on the image's PATH, for the output `access`."
+  description = "The program's path, or its name on the image's PATH, for the output `access`. `command` takes precedence."
   type        = string
   default     = "kesita"
   nullable    = false
@@ -147,6 +154,12 @@ variable "secrets_revision" {
   type        = string
   default     = ""
   nullable    = false
+}
+
+variable "service_account_name" {
+  description = "An existing ServiceAccount, as which the console runs. Default: the namespace's."
+  type        = string
+  default     = null
 }
 
 variable "start_seconds" {

@@ -42,4 +42,8 @@ resource "kubernetes_config_map_v1" "certificate_authority" {
   }
 
   data = { "ca.crt" = var.certificate_authority }
+
+  lifecycle {
+    ignore_changes = [metadata[0].annotations]
+  }
 }

@@ -15,7 +15,7 @@ output "database" {
   value = {
     administrator          = var.administrator
     administrator_password = lookup(local.references, "administrator", null)
-    certificate_authority  = one([for map in kubernetes_config_map_v1.certificate_authority : { config_map = map.metadata[0].name }])
+    certificate_authority  = one([for map in kubernetes_config_map_v1.certificate_authority : { config_map = map.metadata[0].name, verify_host = var.verify_host }])
   }
 }
 

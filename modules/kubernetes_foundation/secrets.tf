@@ -40,6 +40,28 @@ resource "kubernetes_secret_v1" "generated" {
   }
 }
 
+# The time of the plan that first had this revision of the administrator's password.
+resource "terraform_data" "administrator_since" {
+  count = var.administrator == null ? 0 : 1
+
+  triggers_replace = lookup(var.revisions, "administrator", 1)
+  input            = plantimestamp()
+
+  lifecycle {
+    ignore_changes = [input]
+  }
+}
+
+# If somebody has deleted the administrator's Secret, it may come back empty, unless the plan has new logins or a new revision of it.
+locals {
+  needs_administrator = contains(concat(
+    terraform_data.administrator_since[*].input,
+    [for name in keys(var.services) : try(kubernetes_secret_v1.generated["${name}/database"].metadata[0].annotations["kesita/planned-at"], "")],
+  ), plantimestamp())
+
+  writable = { for key in keys(local.given) : key => local.has_value[key] || key == "administrator" && !local.needs_administrator }
+}
+
 # Each revision is a new Secret. After an update that failed, the provider would record the revision and never send its value.
 resource "kubernetes_secret_v1" "given" {
   for_each = local.given
@@ -53,7 +75,7 @@ resource "kubernetes_secret_v1" "given" {
 
   # A saved plan can be applied without a value that it was made with. Kubernetes then refuses this key, and quotes it.
   # Both cases are sensitive, or the first plan without the value would show a change.
-  data_wo          = sensitive(local.has_value[each.key] ? { value = var.secret_values[each.key] } : { "secret_values has no value for ${each.key}" = "" })
+  data_wo          = sensitive(local.writable[each.key] ? { value = try(coalesce(var.secret_values[each.key]), "") } : { "secret_values has no value for ${each.key}" = "" })
   data_wo_revision = 1
 
   lifecycle {
@@ -62,7 +84,7 @@ resource "kubernetes_secret_v1" "given" {
 
     # Only the plan that creates the Secret finds its own time in it.
     postcondition {
-      condition     = try(local.has_value[each.key] || self.metadata[0].annotations["kesita/planned-at"] != plantimestamp(), true)
+      condition     = try(local.writable[each.key] || self.metadata[0].annotations["kesita/planned-at"] != plantimestamp(), true)
       error_message = "The secret \"${each.key}\" must be written, and secret_values has no value for it. Give it to this plan and to its apply, for example with TF_VAR_secrets='{\"${each.key}\": \"...\"}'. Later plans do not need it."
     }
   }

@@ -57,7 +57,7 @@ variable "certificate_authority" {
 
   validation {
     condition     = var.certificate_authority == null || can(regex("-----BEGIN CERTIFICATE-----", var.certificate_authority)) && !can(regex("PRIVATE KEY", var.certificate_authority))
-    error_message = "certificate_authority is not a certificate, or includes a private key. Give the text of the certificate alone, such as file(\"database-ca.pem\")."
+    error_message = "The database's authority is not a certificate, or includes a private key. Give the text of the certificate alone, such as file(\"database-ca.pem\")."
   }
 }
 
@@ -82,7 +82,7 @@ variable "revisions" {
   nullable    = false
 
   validation {
-    condition     = length(setsubtract(keys(var.revisions), concat(keys(local.given), keys(local.generated)))) == 0
+    condition     = length(setsubtract(keys(var.revisions), concat(["administrator"], keys(local.given), keys(local.generated)))) == 0
     error_message = "revisions names an unknown secret. Write only ${join(", ", concat(keys(local.given), keys(local.generated)))}."
   }
 
@@ -98,4 +98,11 @@ variable "secret_values" {
   default     = null
   ephemeral   = true
   sensitive   = true
+}
+
+variable "verify_host" {
+  description = "Whether the server's certificate must have the host's name. Without that check, `certificate_authority` must sign for this server alone."
+  type        = bool
+  default     = true
+  nullable    = false
 }

@@ -9,7 +9,7 @@ resource "terraform_data" "autoscaled_since" {
     ignore_changes = [input]
   }
 
-  depends_on = [kubernetes_job_v1.migration, terraform_data.replay_verdict]
+  depends_on = [kubernetes_job_v1.migration, terraform_data.migration_verdict, terraform_data.replay_verdict]
 }
 
 locals {

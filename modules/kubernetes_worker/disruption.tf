@@ -22,6 +22,7 @@ resource "kubernetes_pod_disruption_budget_v1" "this" {
 
   lifecycle {
     create_before_destroy = true # see earlier.tf
+    ignore_changes        = [metadata[0].annotations]
   }
 }
 

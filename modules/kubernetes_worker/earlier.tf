@@ -12,8 +12,13 @@ locals {
       labels   = merge(local.labels, local.earlier_selectors[version], { "kesita/earlier-version-of" = var.name })
       replicas = kept.replicas
 
+      run_as_user = kept.run_as_user == null ? local.run_as_user : kept.run_as_user
+
       containers = concat([merge(local.worker, {
-        image = kept.image
+        image   = kept.image
+        command = kept.command == null ? local.command : [for word in kept.command : replace(word, "$", "$$")]
+        args    = kept.args == null ? local.args : [for word in kept.args : replace(word, "$", "$$")]
+
         environment_variables = merge(
           var.environment_variables,
           kept.environment_variables,
@@ -62,7 +67,7 @@ resource "kubernetes_deployment_v1" "earlier" {
       }
 
       spec {
-        service_account_name             = kubernetes_service_account_v1.this.metadata[0].name
+        service_account_name             = local.service_account
         automount_service_account_token  = false
         enable_service_links             = false
         share_process_namespace          = var.share_process_namespace
@@ -72,7 +77,7 @@ resource "kubernetes_deployment_v1" "earlier" {
 
         security_context {
           run_as_non_root = true
-          run_as_user     = var.security_context.run_as_user
+          run_as_user     = each.value.run_as_user
           fs_group        = var.security_context.fs_group
 
           seccomp_profile {
@@ -119,6 +124,7 @@ resource "kubernetes_deployment_v1" "earlier" {
             name                       = container.value.name
             image                      = container.value.image
             image_pull_policy          = "IfNotPresent"
+            command                    = container.value.command
             args                       = container.value.args
             termination_message_policy = "FallbackToLogsOnError"
 
@@ -134,6 +140,24 @@ resource "kubernetes_deployment_v1" "earlier" {
 
               capabilities {
                 drop = ["ALL"]
+              }
+            }
+
+            dynamic "env_from" {
+              for_each = container.value.worker ? var.environment_from_config_maps : []
+              content {
+                config_map_ref {
+                  name = env_from.value
+                }
+              }
+            }
+
+            dynamic "env_from" {
+              for_each = container.value.worker ? var.environment_from_secrets : []
+              content {
+                secret_ref {
+                  name = env_from.value
+                }
               }
             }
 
@@ -315,8 +339,10 @@ resource "kubernetes_deployment_v1" "earlier" {
 
     ignore_changes = [
       spec[0].template[0].metadata[0].annotations["kubectl.kubernetes.io/restartedAt"],
-      metadata[0].annotations["autopilot.gke.io/resource-adjustment"],
-      metadata[0].annotations["autopilot.gke.io/warden-version"],
+      spec[0].template[0].metadata[0].annotations["cattle.io/timestamp"],
+      spec[0].template[0].metadata[0].annotations["openshift.openshift.io/restartedAt"],
+      spec[0].template[0].metadata[0].annotations["reloader.stakater.com/last-reloaded-from"],
+      metadata[0].annotations,
     ]
 
     postcondition {
@@ -325,5 +351,5 @@ resource "kubernetes_deployment_v1" "earlier" {
     }
   }
 
-  depends_on = [kubernetes_job_v1.migration, terraform_data.replay_verdict]
+  depends_on = [kubernetes_job_v1.migration, terraform_data.migration_verdict, terraform_data.replay_verdict]
 }

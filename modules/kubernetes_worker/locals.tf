@@ -50,16 +50,24 @@ locals {
 
 # The parts of a worker's pod.
 locals {
+  # Kubernetes would expand $(NAME).
+  command = var.command == null ? null : [for word in var.command : replace(word, "$", "$$")]
+  args    = var.args == null ? null : [for word in var.args : replace(word, "$", "$$")]
+
+  run_as_user     = var.security_context.run_as_user
+  service_account = coalesce(var.service_account_name, one(kubernetes_service_account_v1.this[*].metadata[0].name))
+
   worker = {
     name                  = local.container
     worker                = true
     image                 = var.image
-    args                  = null
+    command               = local.command
+    args                  = local.args
     environment_variables = merge(var.environment_variables, local.derived)
     secrets               = var.secrets
     resources             = var.resources
   }
-  sidecars = [for name, sidecar in var.sidecars : merge(sidecar, { name = name, worker = false })]
+  sidecars = [for name, sidecar in var.sidecars : merge(sidecar, { name = name, worker = false, command = null })]
 
   # The worker comes first, because kubectl logs and kubectl exec default to the first container.
   containers = concat([local.worker], local.sidecars)

@@ -1,14 +1,3 @@
-resource "kubernetes_service_account_v1" "this" {
-  metadata {
-    name        = var.name
-    namespace   = var.namespace
-    labels      = local.labels
-    annotations = var.service_account_annotations
-  }
-
-  automount_service_account_token = false
-}
-
 resource "kubernetes_deployment_v1" "this" {
   metadata {
     name      = var.name
@@ -42,7 +31,7 @@ resource "kubernetes_deployment_v1" "this" {
       }
 
       spec {
-        service_account_name             = kubernetes_service_account_v1.this.metadata[0].name
+        service_account_name             = local.service_account
         automount_service_account_token  = false
         enable_service_links             = false # a Service named provider would set PROVIDER_PORT, which looks like a misspelt setting
         share_process_namespace          = var.share_process_namespace
@@ -52,7 +41,7 @@ resource "kubernetes_deployment_v1" "this" {
 
         security_context {
           run_as_non_root = true
-          run_as_user     = var.security_context.run_as_user
+          run_as_user     = local.run_as_user
           fs_group        = var.security_context.fs_group
 
           seccomp_profile {
@@ -100,6 +89,7 @@ resource "kubernetes_deployment_v1" "this" {
             name                       = container.value.name
             image                      = container.value.image
             image_pull_policy          = "IfNotPresent"
+            command                    = container.value.command
             args                       = container.value.args
             termination_message_policy = "FallbackToLogsOnError"
 
@@ -115,6 +105,24 @@ resource "kubernetes_deployment_v1" "this" {
 
               capabilities {
                 drop = ["ALL"]
+              }
+            }
+
+            dynamic "env_from" {
+              for_each = container.value.worker ? var.environment_from_config_maps : []
+              content {
+                config_map_ref {
+                  name = env_from.value
+                }
+              }
+            }
+
+            dynamic "env_from" {
+              for_each = container.value.worker ? var.environment_from_secrets : []
+              content {
+                secret_ref {
+                  name = env_from.value
+                }
               }
             }
 
@@ -293,10 +301,12 @@ resource "kubernetes_deployment_v1" "this" {
 
   lifecycle {
     ignore_changes = [
-      # Without this, the apply after a kubectl rollout restart would replace all pods once more.
+      # Without these, the apply after a restart by kubectl or another tool would replace all pods once more.
       spec[0].template[0].metadata[0].annotations["kubectl.kubernetes.io/restartedAt"],
-      metadata[0].annotations["autopilot.gke.io/resource-adjustment"],
-      metadata[0].annotations["autopilot.gke.io/warden-version"],
+      spec[0].template[0].metadata[0].annotations["cattle.io/timestamp"],
+      spec[0].template[0].metadata[0].annotations["openshift.openshift.io/restartedAt"],
+      spec[0].template[0].metadata[0].annotations["reloader.stakater.com/last-reloaded-from"],
+      metadata[0].annotations,
     ]
 
     # The provider waits for any rollout to end, even one that undoes its own. Only the digest counts: a cluster may rewrite the registry.
@@ -311,7 +321,7 @@ resource "kubernetes_deployment_v1" "this" {
     }
 
     precondition {
-      condition     = length(setsubtract(var.required_variables, local.given)) == 0
+      condition     = length(setsubtract(var.required_variables, local.given)) == 0 || length(concat(var.environment_from_config_maps, var.environment_from_secrets)) > 0
       error_message = "${var.service} does not start without ${join(", ", setsubtract(var.required_variables, local.given))}. Write each into secrets or environment_variables."
     }
 
@@ -323,7 +333,7 @@ resource "kubernetes_deployment_v1" "this" {
     precondition {
       condition = var.migration == null || var.adopted != null || try(
         !contains(flatten([for container in local.containers : values(container.secrets)]), var.migration.secrets.PGPASSWORD) &&
-        !contains(values(var.volumes)[*].secret, var.migration.secrets.PGPASSWORD.name), true
+        !contains(concat(values(var.volumes)[*].secret, var.environment_from_secrets), var.migration.secrets.PGPASSWORD.name), true
       )
       error_message = "A worker's pod would hold the owner's password. Give the worker a key of its own, and do not mount the owner's Secret."
     }
@@ -331,6 +341,7 @@ resource "kubernetes_deployment_v1" "this" {
 
   depends_on = [
     kubernetes_job_v1.migration,
+    terraform_data.migration_verdict,
     terraform_data.replay_verdict,
 
     # The workers of a kept version are ready before these stop running it. They and their budget are removed only afterwards.

@@ -28,6 +28,11 @@ output "selector" {
   value       = join(",", [for label, value in local.selector : "${label}=${value}"])
 }
 
+output "service_account" {
+  description = "The name of the workers' ServiceAccount."
+  value       = local.service_account
+}
+
 output "url" {
   description = "The address of the Service within the cluster; null without `expose`."
   value       = one([for service in kubernetes_service_v1.this : "http://${service.metadata[0].name}.${var.namespace}.svc:${var.expose.port}"])

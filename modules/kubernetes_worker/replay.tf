@@ -2,7 +2,7 @@ locals {
   replay_labels = merge(local.labels, { "app.kubernetes.io/component" = "replay-check" })
 
   # A service takes arguments, so that an image from before the check refuses them instead of becoming a worker.
-  replay_args = var.adopted == null ? ["replay", "gate"] : null
+  replay_args = var.adopted == null ? ["replay", "gate"] : local.args
 
   replay_variables = merge(local.worker.environment_variables, var.adopted == null ? {} : { KESITA_REPLAY = "gate" }, {
     KESITA_KEPT_VERSIONS  = join(",", keys(var.earlier_versions))
@@ -10,11 +10,12 @@ locals {
     KESITA_REPLAY_VERDICT = "summary"
   })
 
-  replay_timeout = try(var.migration.timeout_seconds, 1800)
+  replay_timeout = try(var.migration.timeout_seconds, 1800) + coalesce(var.start_seconds, 0)
 
   # The check runs again when one of these changes. The attempt does so after every apply that has failed.
   replay_hash = substr(sha256(jsonencode([
     var.image, local.replay_variables, var.secrets, var.secrets_revision, var.volumes, local.migration_hash, local.attempt,
+    var.command, var.args, local.run_as_user, var.environment_from_config_maps, var.environment_from_secrets, var.service_account_name,
   ])), 0, 8)
 }
 
@@ -41,7 +42,7 @@ resource "kubernetes_job_v1" "replay_check" {
 
       spec {
         restart_policy                  = "Never"
-        service_account_name            = kubernetes_service_account_v1.this.metadata[0].name
+        service_account_name            = local.service_account
         automount_service_account_token = false
         enable_service_links            = false
         node_selector                   = var.scheduling.node_selector
@@ -49,7 +50,7 @@ resource "kubernetes_job_v1" "replay_check" {
 
         security_context {
           run_as_non_root = true
-          run_as_user     = var.security_context.run_as_user
+          run_as_user     = local.run_as_user
           fs_group        = var.security_context.fs_group
 
           seccomp_profile {
@@ -79,6 +80,7 @@ resource "kubernetes_job_v1" "replay_check" {
           name                       = "check"
           image                      = var.image
           image_pull_policy          = "IfNotPresent"
+          command                    = local.command
           args                       = local.replay_args
           termination_message_policy = "FallbackToLogsOnError"
 
@@ -94,6 +96,24 @@ resource "kubernetes_job_v1" "replay_check" {
 
             capabilities {
               drop = ["ALL"]
+            }
+          }
+
+          dynamic "env_from" {
+            for_each = var.environment_from_config_maps
+            content {
+              config_map_ref {
+                name = env_from.value
+              }
+            }
+          }
+
+          dynamic "env_from" {
+            for_each = var.environment_from_secrets
+            content {
+              secret_ref {
+                name = env_from.value
+              }
             }
           }
 
@@ -212,7 +232,7 @@ resource "kubernetes_job_v1" "replay_check" {
     ignore_changes = [metadata[0].annotations, spec[0].template]
   }
 
-  depends_on = [kubernetes_job_v1.migration]
+  depends_on = [kubernetes_job_v1.migration, terraform_data.migration_verdict]
 }
 
 data "kubernetes_resources" "replay_check" {
@@ -233,7 +253,7 @@ resource "terraform_data" "replay_verdict" {
   input = try([
     for status in flatten([for pod in data.kubernetes_resources.replay_check[0].objects : pod.status.containerStatuses if pod.status.phase == "Succeeded"]) :
     trimspace(status.state.terminated.message) if status.name == "check"
-  ][0], "It left no verdict. The image needs a release of Kesita that has the check.")
+  ][0], "It left no verdict. If the worker is a subcommand, set args. Otherwise the image needs a release of Kesita that has the check.")
 
   lifecycle {
     ignore_changes = [input]

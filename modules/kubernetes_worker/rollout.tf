@@ -11,6 +11,7 @@ resource "kubernetes_config_map_v1" "rollout" {
   data = { attempt = local.attempt }
 
   lifecycle {
+    ignore_changes       = [metadata[0].annotations]
     replace_triggered_by = [kubernetes_deployment_v1.this]
   }
 }
@@ -30,5 +31,5 @@ locals {
 
   # A label of the Deployment, not of its pods. A new value replaces no pod, but makes the provider wait for the rollout. An annotation
   # would not do: while a Deployment has none, the provider's plan overlooks one whose value is not known yet.
-  rollout = substr(sha256(jsonencode([local.attempt, var.earlier_versions, kubernetes_job_v1.replay_check[*].id])), 0, 16)
+  rollout = substr(sha256(jsonencode([local.attempt, var.earlier_versions, kubernetes_job_v1.replay_check[*].id, terraform_data.migration_verdict[*].id])), 0, 16)
 }

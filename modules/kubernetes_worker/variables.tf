@@ -11,12 +11,12 @@ variable "database" {
 
   validation {
     condition     = alltrue([for part in ["host", "name", "worker"] : can(regex(local.name_pattern, var.database[part]))])
-    error_message = "database contains a port, a password or another part of a URL. Write only names into host, name and worker, and the port into port."
+    error_message = "The database's host, name or login contains a port, a password or another part of a URL. Write only names there, and give the port separately."
   }
 
   validation {
     condition     = floor(var.database.port) == var.database.port && var.database.port >= 1 && var.database.port <= 65535
-    error_message = "database.port is not a port. Write a whole number from 1 to 65535."
+    error_message = "The database's port is not a port. Write a whole number from 1 to 65535."
   }
 
   validation {
@@ -37,13 +37,17 @@ variable "image" {
 }
 
 variable "migration" {
-  description = "The Job that must succeed before the Deployment changes, or null if you migrate elsewhere. PGPASSWORD in its `secrets` is the password of `owner`. `args` default to those of `kesita migrate`, or with `adopted` of `kesita adopt`; the service's own image takes `[\"migrate\"]`."
+  description = "The Job that must succeed before the Deployment changes, or null if you migrate elsewhere. PGPASSWORD in its `secrets` is the password of `owner`. `args` default to those of `kesita migrate`, or with `adopted` of `kesita adopt`; the service's own image takes `[\"migrate\"]`. `command` and `run_as_user` default to the workers', the first only for the same image. An image whose digest is in `skip_for` migrates nothing. With `show_failure`, by default the value of `replay_check`, the apply prints the end of a failed migration's log; Terraform then needs the right to list CustomResourceDefinitions."
   type = object({
     image                 = string
     owner                 = string
     secrets               = map(object({ name = string, key = string }))
     environment_variables = optional(map(string), {})
     args                  = optional(list(string))
+    command               = optional(list(string))
+    run_as_user           = optional(number)
+    skip_for              = optional(set(string), [])
+    show_failure          = optional(bool)
     timeout_seconds       = optional(number, 1800)
     pod_annotations       = optional(map(string), {})
     resources = optional(object({
@@ -69,12 +73,17 @@ variable "migration" {
 
   validation {
     condition     = length([for name in try(keys(var.migration.environment_variables), []) : name if endswith(name, "PASSWORD")]) == 0
-    error_message = "A password in migration.environment_variables would be stored in the Job and in the state. Write it into migration.secrets."
+    error_message = "A password among the migration's variables would be stored in the Job and in the state. Give it as one of the migration's secrets."
   }
 
   validation {
     condition     = try(floor(var.migration.timeout_seconds) == var.migration.timeout_seconds && var.migration.timeout_seconds >= 1, true)
-    error_message = "migration.timeout_seconds is not a number of seconds. Write a whole number from 1."
+    error_message = "The migration's timeout is not a number of seconds. Write a whole number from 1."
+  }
+
+  validation {
+    condition     = alltrue([for digest in try(var.migration.skip_for, []) : can(regex("^sha256:[0-9a-f]{64}$", digest))])
+    error_message = "An image for which the migration is skipped is not named by its digest. Write only sha256: and 64 digits 0-9a-f."
   }
 }
 
@@ -158,23 +167,29 @@ variable "adopted" {
 
   validation {
     condition     = try(floor(var.adopted.port) == var.adopted.port && var.adopted.port >= 1 && var.adopted.port <= 65535, true)
-    error_message = "adopted.port is not a port. Write a whole number from 1 to 65535."
+    error_message = "The application's port is not a port. Write a whole number from 1 to 65535."
   }
 
   validation {
     condition     = try(alltrue([for path in compact(concat([var.adopted.metrics_path], values(var.adopted.health))) : startswith(path, "/")]), true)
-    error_message = "A path in adopted does not begin with a slash. Write only the path, such as /health/ready."
+    error_message = "A path of the health checks or the metrics does not begin with a slash. Write only the path, such as /health/ready."
   }
 
   validation {
     condition     = var.adopted == null || try(!can(regex("^(PGPASSWORD|PGSSLROOTCERT|KESITA_.*)$", regex("^[A-Za-z_][A-Za-z0-9_]*$", var.adopted.database_url_variable))), false)
-    error_message = "adopted.database_url_variable cannot hold the URL. Write the name of the variable that the application reads it from, such as DBOS_SYSTEM_DATABASE_URL."
+    error_message = "database_url_variable cannot hold the URL. Write the name of the variable that the application reads it from, such as DBOS_SYSTEM_DATABASE_URL."
   }
 
   validation {
     condition     = try(var.adopted.journal_connections >= 2 && floor(var.adopted.journal_connections) == var.adopted.journal_connections, true)
-    error_message = "adopted.journal_connections is below 2, or a fraction. Write the size of the SDK's pool plus 1."
+    error_message = "journal_connections is below 2, or a fraction. Write the size of the SDK's pool plus 1."
   }
+}
+
+variable "args" {
+  description = "The arguments with which the program becomes a worker, such as `[\"serve\"]`. The replay check of an adopted application gets them too. Default: the image's CMD, unless `command` is set."
+  type        = list(string)
+  default     = null
 }
 
 variable "autoscaling" {
@@ -188,7 +203,7 @@ variable "autoscaling" {
 
   validation {
     condition     = var.autoscaling == null || coalesce(var.replicas.max, 0) > var.replicas.min
-    error_message = "autoscaling has no room to scale in. Write a replicas.max that is greater than replicas.min."
+    error_message = "autoscaling has no room to scale in. Write a maximum of replicas that is greater than the minimum."
   }
 
   validation {
@@ -198,8 +213,14 @@ variable "autoscaling" {
 
   validation {
     condition     = var.autoscaling == null || try(tonumber(regex("^[0-9]+$", var.autoscaling.scale_down_after_seconds)) <= 3600, false)
-    error_message = "Kubernetes would refuse this autoscaling.scale_down_after_seconds. Write a whole number from 0 to 3600."
+    error_message = "Kubernetes would refuse this scale_down_after_seconds. Write a whole number from 0 to 3600."
   }
+}
+
+variable "command" {
+  description = "What starts the program of `image`, without any subcommand, such as `[\"/app/orders\"]`. Default: the image's ENTRYPOINT."
+  type        = list(string)
+  default     = null
 }
 
 variable "drain_seconds" {
@@ -214,9 +235,12 @@ variable "drain_seconds" {
 }
 
 variable "earlier_versions" {
-  description = "Workers that are kept to finish the workflows of earlier application versions, by version. Each version gets a Deployment with its `image` and the current settings, over which its `environment_variables` take precedence. These workers get no requests from the Service."
+  description = "Workers that are kept to finish the workflows of earlier application versions, by version. Each version gets a Deployment with its `image` and the current settings, over which its other members take precedence. An empty `command` or `args` stands for the image's own. These workers get no requests from the Service."
   type = map(object({
     image                 = string
+    command               = optional(list(string))
+    args                  = optional(list(string))
+    run_as_user           = optional(number)
     replicas              = optional(number, 2)
     environment_variables = optional(map(string), {})
   }))
@@ -245,6 +269,20 @@ variable "earlier_versions" {
     ])
     error_message = "An earlier version sets a variable that is secret, or that the module sets. Leave it out: these workers get the current value."
   }
+}
+
+variable "environment_from_config_maps" {
+  description = "ConfigMaps whose keys all become variables of the workers and the replay check. All other variables take precedence, and the plan checks and counts none of these."
+  type        = list(string)
+  default     = []
+  nullable    = false
+}
+
+variable "environment_from_secrets" {
+  description = "Secrets whose keys all become variables, as with `environment_from_config_maps`, over which they take precedence."
+  type        = list(string)
+  default     = []
+  nullable    = false
 }
 
 variable "environment_variables" {
@@ -345,7 +383,7 @@ variable "network_policy" {
     condition = var.network_policy == null || try(alltrue([
       for source in var.network_policy.from : (source.cidr != null) != (source.namespace != null || length(source.pod_labels) > 0)
     ]), false)
-    error_message = "A source in network_policy.from is empty, or mixes addresses with pods. Write either cidr, or one or both of namespace and pod_labels. To admit nobody, write from = []."
+    error_message = "A source of the network policy is empty, or mixes addresses with pods. Write either cidr, or one or both of namespace and pod_labels. To admit nobody, give an empty list."
   }
 
   validation {
@@ -353,7 +391,7 @@ variable "network_policy" {
       for source in var.network_policy.from :
       (source.cidr == null || can(cidrhost(source.cidr, 0))) && (source.namespace == null || can(regex("^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$", source.namespace)))
     ]), true)
-    error_message = "A source in network_policy.from has a malformed cidr or namespace. Write a range such as 10.0.0.0/16, or the name of one namespace."
+    error_message = "A source of the network policy has a malformed cidr or namespace. Write a range such as 10.0.0.0/16, or the name of one namespace."
   }
 }
 
@@ -382,7 +420,7 @@ variable "previous_installation" {
 }
 
 variable "replay_check" {
-  description = "Whether a Job replays all unfinished workflows against the new image, after the migration and before any worker changes. If the release would break or strand one, the apply fails and lists them. The Job has the time of `migration.timeout_seconds`. Terraform needs the right to list CustomResourceDefinitions to read its result."
+  description = "Whether a Job replays all unfinished workflows against the new image, after the migration and before any worker changes. If the release would break or strand one, the apply fails and lists them. The Job has the time of `migration.timeout_seconds`, plus `start_seconds` if that is set. Terraform needs the right to list CustomResourceDefinitions to read its result."
   type        = bool
   default     = false
   nullable    = false
@@ -396,17 +434,17 @@ variable "replicas" {
 
   validation {
     condition     = var.replicas.min >= 2
-    error_message = "replicas.min is below 2: nobody would take over from a worker that dies, in staging as in production. Write min = 2 or more."
+    error_message = "The number of replicas is below 2: nobody would take over from a worker that dies, in staging as in production. Write 2 or more."
   }
 
   validation {
     condition     = try(var.replicas.max >= max(2, var.replicas.min), true)
-    error_message = "replicas.max is below 2 or below min. Write at least min, or leave it out."
+    error_message = "The maximum of replicas is below 2 or below the minimum. Write at least the minimum, or leave it out."
   }
 
   validation {
     condition     = alltrue([for bound in values(var.replicas) : try(floor(bound) == bound, true)])
-    error_message = "replicas has a fraction. Write for example { min = 3 }."
+    error_message = "replicas has a fraction. Write whole numbers."
   }
 }
 
@@ -442,7 +480,7 @@ variable "scheduling" {
 
   validation {
     condition     = length(setsubtract([var.scheduling.spread_nodes, var.scheduling.spread_zones], ["DoNotSchedule", "ScheduleAnyway"])) == 0
-    error_message = "scheduling has an unknown way to spread. Write DoNotSchedule or ScheduleAnyway."
+    error_message = "spread_nodes or spread_zones is unknown. Write DoNotSchedule or ScheduleAnyway."
   }
 }
 
@@ -477,6 +515,17 @@ variable "service_account_annotations" {
   type        = map(string)
   default     = {}
   nullable    = false
+}
+
+variable "service_account_name" {
+  description = "An existing ServiceAccount, as which the workers and both Jobs run. By default the module creates one for the workers and the replay check."
+  type        = string
+  default     = null
+
+  validation {
+    condition     = var.service_account_name == null || length(var.service_account_annotations) == 0
+    error_message = "The module does not change a ServiceAccount that exists. Leave out service_account_name or service_account_annotations."
+  }
 }
 
 variable "share_process_namespace" {

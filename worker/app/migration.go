@@ -48,6 +48,10 @@ func runMigration(ctx context.Context, call Invocation) int {
 		Environ: provision.WithPasswords(env.ToMap(call.Environ)),
 		Warn:    func(text string) { fmt.Fprintf(call.Stderr, "%s: %s\n", call.Service.Application, text) },
 	}}
+	if provision.GivenUp(m.shared.Environ) {
+		m.shared.Warn(provision.GivenUpNotice)
+		return coordination.ExitClean
+	}
 	switch err := m.parseFlags(); {
 	case errors.Is(err, flag.ErrHelp):
 		return coordination.ExitClean

@@ -135,6 +135,15 @@ func TestMigrate_RefusesWrongFlags(t *testing.T) {
 	}
 }
 
+func TestMigrate_GivesUpAfterTwoFailedPods(t *testing.T) {
+	t.Parallel()
+	_, service := absent(t)
+	require.Equal(t, coordination.ExitConfiguration, runMigrate(t, service, []string{"KESITA_FAILED_MIGRATIONS=1"}).code)
+	last := runMigrate(t, service, []string{"KESITA_FAILED_MIGRATIONS=2"})
+	require.Equal(t, coordination.ExitClean, last.code)
+	require.Contains(t, last.stderr, "not tried again")
+}
+
 func TestMigrate_KeepsTwoInstallationsOfOneServerApart(t *testing.T) {
 	t.Parallel()
 	staging, service := absent(t)

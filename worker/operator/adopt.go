@@ -34,6 +34,10 @@ func (adoptDatabaseCommand) Help() string {
 
 // Run implements kong's command.
 func (c adoptDatabaseCommand) Run(ctx context.Context, s *Session) error {
+	if provision.GivenUp(s.environ) {
+		s.warn(provision.GivenUpNotice)
+		return nil
+	}
 	if c.Undo && (len(c.Schema)+len(c.Table) > 0 || c.AssumeStopped) {
 		return Refused(errors.New("--undo removes all guards, and takes no --schema, --table or --assume-stopped"))
 	}

@@ -57,6 +57,10 @@ type migratedService struct {
 
 // Run implements kong's command.
 func (c migrateCommand) Run(ctx context.Context, s *Session) error {
+	if provision.GivenUp(s.environ) {
+		s.warn(provision.GivenUpNotice)
+		return nil
+	}
 	places, services, err := c.chosen(ctx, s) // before anything is changed
 	if err != nil {
 		return err

@@ -1102,3 +1102,24 @@ run "refuses_a_share_of_failures_that_is_written_as_a_fraction" {
 
   expect_failures = [var.failure_alert]
 }
+
+run "a_skipped_migration_is_named_by_its_digest" {
+  command = plan
+
+  variables {
+    migration = merge(var.migration, { skip_for = ["v1"] })
+  }
+
+  expect_failures = [var.migration]
+}
+
+run "an_existing_account_is_not_annotated" {
+  command = plan
+
+  variables {
+    service_account_name        = "team"
+    service_account_annotations = { role = "orders" }
+  }
+
+  expect_failures = [var.service_account_name]
+}

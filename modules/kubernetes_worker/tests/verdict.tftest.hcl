@@ -7,6 +7,17 @@ variables {
 run "a_check_that_passes_lets_the_release_through" {
   command = apply
 
+  # The migration has passed at its second try.
+  override_data {
+    target = data.kubernetes_resources.migration
+    values = {
+      objects = [
+        { status = { phase = "Failed" } },
+        { metadata = { annotations = { "batch.kubernetes.io/job-index-failure-count" = "1" } }, status = { phase = "Succeeded" } },
+      ]
+    }
+  }
+
   override_data {
     target = data.kubernetes_resources.replay_check
     values = { objects = [{ status = { phase = "Succeeded", containerStatuses = [{ name = "check", state = { terminated = { message = "passed\n3 workflows fit" } } }] } }] }

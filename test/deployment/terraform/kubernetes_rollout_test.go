@@ -26,7 +26,8 @@ func TestKubernetes_AReleaseMigratesChecksAndKeepsOldWorkersBeforeItsRollout(t *
 	graph, err := b.terraform(t.Context(), kubernetesWorker, "graph")
 	require.NoError(t, err, graph)
 	order := []string{
-		"kubernetes_job_v1.migration", "kubernetes_job_v1.replay_check", "data.kubernetes_resources.replay_check", "terraform_data.replay_verdict",
+		"kubernetes_job_v1.migration", "data.kubernetes_resources.migration", "terraform_data.migration_verdict",
+		"kubernetes_job_v1.replay_check", "data.kubernetes_resources.replay_check", "terraform_data.replay_verdict",
 		"kubernetes_deployment_v1.earlier", "kubernetes_deployment_v1.this", "kubernetes_config_map_v1.rollout",
 	}
 	for i, step := range order[1:] {
@@ -70,7 +71,10 @@ func TestKubernetes_TheConsoleStopsAndIsReplacedAsAWorkerIs(t *testing.T) {
 // checkedRelease is a Terraform test that applies the module while the check's Job has left these pods.
 const checkedRelease = `mock_provider "kubernetes" {}
 run "release" {
-  variables { replay_check = true }
+  variables {
+    replay_check = true
+    migration    = null
+  }
   override_data {
     target = data.kubernetes_resources.replay_check
     values = { objects = [%s] }
@@ -93,5 +97,32 @@ func TestKubernetes_AnApplyFailsWithWhatTheReplayCheckSaid(t *testing.T) {
 		require.Error(t, err, "%s: %s", name, out)
 		assert.Contains(t, out, "The replay check refused this release of shop-orders", name)
 		assert.Contains(t, out, c.want, name)
+	}
+}
+
+func TestKubernetes_AnApplyFailsWithWhatTheMigrationSaid(t *testing.T) {
+	t.Parallel()
+	const (
+		last    = `{ metadata = { annotations = { "batch.kubernetes.io/job-index-failure-count" = "2" } }, status = { phase = "Succeeded" } }`
+		failed  = `{ status = { phase = "Failed", containerStatuses = [{ name = "migrate", state = { terminated = { message = "no such column" } } }] } }, `
+		late    = `{ status = { phase = "Failed", message = "past its deadline" } }, `
+		release = `mock_provider "kubernetes" {}
+			run "release" {
+				variables { replay_check = true }
+				override_data {
+					target = data.kubernetes_resources.migration
+					values = { objects = [%s] }
+				}
+			}`
+	)
+	b := newBench(t)
+	b.initialise(t, kubernetesWorker)
+	b.write(t, kubernetesWorker+"/failed/terraform.tfvars", read(t, kubernetesWorker+valuesFile))
+	for pods, want := range map[string]string{failed + late + last: `no such column\s+past its deadline`, last: "were deleted", "": "were deleted"} {
+		b.write(t, kubernetesWorker+"/failed/release.tftest.hcl", fmt.Sprintf(release, pods))
+		out, err := b.terraform(t.Context(), kubernetesWorker, "test", "-no-color", "-test-directory=failed")
+		require.Error(t, err, out)
+		assert.Contains(t, out, "The migration of shop-orders failed")
+		assert.Regexp(t, want, out)
 	}
 }

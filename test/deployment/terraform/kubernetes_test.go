@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 
@@ -34,6 +35,7 @@ type workload struct {
 				Grace     int `json:"termination_grace_period_seconds"`
 				Container [1]struct {
 					Image     string
+					Command   []string
 					Args      []string
 					Startup   podProbe `json:"startup_probe"`
 					Liveness  podProbe `json:"liveness_probe"`
@@ -44,7 +46,7 @@ type workload struct {
 	}
 }
 
-// podCommands returns the image's name and the arguments of each Deployment and Job, by its instance, and a Job's component.
+// podCommands returns the image's name and the command line of each Deployment and Job, by its instance, and a Job's component.
 func podCommands(t *testing.T, plan planned) map[string]string {
 	t.Helper()
 	found := map[string]string{}
@@ -56,7 +58,7 @@ func podCommands(t *testing.T, plan planned) map[string]string {
 		if component := labels["app.kubernetes.io/component"]; component != "worker" && component != "console" {
 			name += "-" + component
 		}
-		found[name] = strings.Join(append([]string{image}, container.Args...), " ")
+		found[name] = strings.Join(slices.Concat([]string{image}, container.Command, container.Args), " ")
 	}
 	return found
 }
