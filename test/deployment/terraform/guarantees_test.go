@@ -55,7 +55,20 @@ func TestGuarantees_HoldInThePlanOfStagingOnKubernetes(t *testing.T) {
 		`-var=foundation={ name = "shop", namespace = { name = "shop" }, registry = { login_server = "localhost" },
 			database = { host = "db", connections = 366 },
 			services = { product = { secrets = { PROVIDER_URL = { name = "provider", key = "url" } } }, corpus = {} } }`)
+	b.assertKubernetesGuarantees(t, plan, services.Names()...)
+}
 
+func TestGuarantees_HoldInThePlanOfOneApplication(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.assertKubernetesGuarantees(t, b.planStaging(t, application, "-var-file=."+valuesFile), "shop")
+	out, err := b.terraform(t.Context(), application, "plan", "-no-color", "-var-file=."+valuesFile, "-var=replicas=1")
+	require.Error(t, err, "one replica is accepted")
+	require.Contains(t, out, "is below 2")
+}
+
+func (b bench) assertKubernetesGuarantees(t *testing.T, plan planned, names ...string) {
+	t.Helper()
 	var workers []string
 	for _, deployment := range after[workload](t, plan, "kubernetes_deployment_v1") {
 		pod := deployment.Spec[0].Template[0]
@@ -70,7 +83,7 @@ func TestGuarantees_HoldInThePlanOfStagingOnKubernetes(t *testing.T) {
 			assert.Equal(t, healthPaths()[kind], probe[0].HTTP[0].Path, "the %s probe of %s", kind, name)
 		}
 	}
-	assert.ElementsMatch(t, services.Names(), workers)
+	assert.ElementsMatch(t, names, workers)
 
 	var rules string
 	for _, config := range after[struct{ Data map[string]string }](t, plan, "kubernetes_config_map_v1") {
