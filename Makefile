@@ -5,8 +5,9 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := help
 MAKEFLAGS += --no-print-directory
 
-# test/setup.sh installs Terraform here on a machine that has none.
-export PATH := $(PATH):$(or $(KESITA_TOOLS),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kesita/tools)/terraform/bin
+# test/setup.sh installs Terraform and OpenTofu here on a machine that lacks them.
+INSTALLED := $(or $(KESITA_TOOLS),$(or $(XDG_CACHE_HOME),$(HOME)/.cache)/kesita/tools)
+export PATH := $(PATH):$(INSTALLED)/terraform/bin:$(INSTALLED)/opentofu/bin
 
 # Tools are pinned in modules of their own.
 TOOL := go tool -modfile=test/tools/go.mod

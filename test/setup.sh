@@ -103,6 +103,9 @@ fi
 
 [ "${1:-}" != ci ] || exit 0
 
+[ -n "${1:-}" ] || command -v tofu >/dev/null || from_conda opentofu opentofu=1.11.5 ||
+	echo "setup: make terraform needs OpenTofu 1.11 or newer; install it, or micromamba, which then fetches it" >&2
+
 # Debian has no Kubernetes servers, so they come from conda-forge. Change the version here and in the package tools together.
 kubernetes=1.34.3
 from_conda "kubernetes-$kubernetes" "kubernetes-server=$kubernetes" "kubernetes-client=$kubernetes" || {

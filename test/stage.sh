@@ -27,7 +27,7 @@ commands="./cmd/kesita/command ./worker/operator/... ./cmd/kesita/deploy ./cmd/k
 samples='./worker/product/... ./worker/corpus/... ./worker/document/... ./cmd/provider/... ./test/scenario ./test/scenario/evidence'
 documents='./test/documents ./test/documents/policy ./test/documents/alerts ./test/nemesis/mutants'
 processes='./test/newcomer ./test/documents/runbooks ./test/failure/differential ./test/failure/sdk ./worker/dev'
-terraform='./test/deployment/terraform ./test/deployment/azure/terraform ./test/deployment/release'
+terraform='./test/deployment/terraform ./test/deployment/azure/terraform ./test/deployment/release ./cmd/kesita/deploy'
 
 # "slow" runs these tests of core, library, commands and samples. They cannot have the tag nightly, because quick tests need their files.
 slow_tests='^Test(TheCostOf|AWeakenedGuardIsFoundByTrying|AHoleInTheFence|.*HoweverBusy|Calendar_AgreesWithAClock)|^TestRecovery$/^TenThousand'
