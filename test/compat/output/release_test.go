@@ -43,7 +43,7 @@ func newShipment(t *testing.T, tree compat.Tree) shipment {
 	source := compat.Files{
 		"Dockerfile":                     fmt.Sprintf(`RUN mkdir -p "${IMAGE}" && cp '%s' "${IMAGE}/service"`, tree.Program(t, "provider")),
 		"plan.json":                      `{"complete": true}`,
-		"go.mod":                         "module example.org/shipment\n",
+		"go.mod":                         "module example.org/shipment\nrequire github.com/kesita/platform v1.0.0\n",
 		"cmd/product/main.go":            "package main\n",
 		"modules/operations/alerts.json": tree.Read(t, "modules/operations/alerts.json"),
 		"environments/staging/workers/foundation.auto.tfvars.json": `{"foundation": {"database": {"resource_id": "` + stagingDatabase + `"}}}`,
@@ -89,6 +89,17 @@ func (s *session) ship(tree compat.Tree) {
 	for _, file := range []string{"images.json", "evidence.json", "release.auto.tfvars.json"} {
 		s.JSON(file, compat.Tree{Dir: shipment.out}.Read(s.t, file))
 	}
+	if s.programs.Has(s.t, "init") {
+		s.promote(shipment)
+	}
+}
+
+// promote writes the roots, and signs the build into production's.
+func (s *session) promote(shipment shipment) {
+	s.in(shipment.environ, 0, "init", "--source", shipment.source, "--schema", "product", "--workflow", "product.run", "--context", "none",
+		"--registry", shipment.registry, "--prometheus", "http://localhost", "--database-host", "db", "--connections", "400")
+	s.in(shipment.environ, 0, "release promote", append(shipment.sign(),
+		"--only", "sign", "--registry", shipment.registry, "--production", filepath.Join(shipment.source, "deploy/production"))...)
 }
 
 // A rollback brings back images and evidence that an earlier kesita made, and today's kesita checks them.

@@ -3,6 +3,7 @@
 package output_test
 
 import (
+	_ "embed"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -58,6 +59,9 @@ func runSession(t *testing.T, tree compat.Tree, release bool) *session {
 	}
 	if s.versioned {
 		s.runAndFork()
+	}
+	if s.programs.Has(t, "init") { // that release also brought the metrics of retries
+		s.plantRetries()
 	}
 	s.serve(workers)
 	workers.Stop()
@@ -213,6 +217,18 @@ func (s *session) useWorkflows() {
 	s.exits(124, "workflows result (timeout)", "--timeout", "1s", "by-hand")
 	s.run("workflows cancel", "--yes", "by-hand")
 	s.run("workflows result", s.filled.Finished.Task.Workflow)
+}
+
+//go:embed plant_retry.sql
+var plantRetry string
+
+// plantRetries leaves enough workflows between two tries of a step for their name to count as failing.
+func (s *session) plantRetries() {
+	for n := range 5 {
+		id := fmt.Sprint("retrying-", n)
+		s.run("workflows submit", "--service", product, "--id", id, "--queue", "product-run", "--delay", "1h", "product.run", "{}")
+		s.Exec(product, plantRetry, id)
+	}
 }
 
 // retryJob has a job fail because the workers may not read its folder, and retries it.
