@@ -211,10 +211,6 @@ nemesis: bin/nemesis
 processes:
 	@$(STAGE) processes
 
-.PHONY: early
-early:
-	@$(STAGE) early
-
 # Further stages of make infrastructure, which also runs make kubernetes
 
 .PHONY: terraform
@@ -242,6 +238,10 @@ pipeline:
 .PHONY: autoscaling
 autoscaling:
 	@$(KUBERNETES) --part autoscaling $(named)
+
+.PHONY: early
+early:
+	@$(STAGE) early
 
 .PHONY: slow
 slow:

@@ -55,7 +55,7 @@ ci() {
 	stages compat
 	# The failure tests start dozens of workers at once, and those of "processes" compile programs. Together they would starve each other.
 	ADOPTED=false together failures nemesis
-	together processes early
+	stages processes
 	wait
 	# Alone, because its workers have half a second to connect through TLS and PgBouncer, which a busy machine does not allow.
 	ADOPTED=true stages nemesis
@@ -74,7 +74,7 @@ infrastructure() {
 }
 
 nightly() {
-	stages slow events demos race attacks conformance differential llama autoscaling
+	stages early slow events demos race attacks conformance differential llama autoscaling
 	FORMATS=1 stages compat
 	# A mutant counts as dead when a test fails, so the tests must pass without it. PASSED says that the stages above have shown that.
 	grep -q FAILED "$durations" || export PASSED=1

@@ -26,7 +26,7 @@ library='./coordination ./coordination/workflow/... ./worker/migrate ./worker/ap
 commands="./cmd/kesita/command ./worker/operator/... ./cmd/kesita/deploy ./cmd/kesita/internal/... ./cmd/kesita/release ./infra/verify/... ./internal/postgres"
 samples='./worker/product/... ./worker/corpus/... ./worker/document/... ./cmd/provider/... ./test/scenario ./test/scenario/evidence'
 documents='./test/documents ./test/documents/policy ./test/documents/alerts ./test/nemesis/mutants'
-processes='./test/newcomer ./test/documents/runbooks ./test/failure/differential ./test/failure/sdk ./worker/dev'
+processes='./test/newcomer ./test/documents/runbooks ./test/failure/differential ./worker/dev'
 terraform='./test/deployment/terraform ./test/deployment/azure/terraform ./test/deployment/release ./cmd/kesita/deploy'
 
 # "slow" runs these tests of core, library, commands and samples. They cannot have the tag nightly, because quick tests need their files.
@@ -76,7 +76,7 @@ race)
 demos) run $all -p 2 -timeout 30m ./test/scenario/{usage,containers} ;;
 events) run $all -parallel 32 -timeout 30m ./test/documents/events ;; # all at once, because they mostly wait
 attacks) run $all -timeout 20m ./test/nemesis ;;
-conformance) run $all -run 'ThroughNewContext|ChaosTests' -timeout 40m ./test/failure/sdk ;;
+conformance) run $all -timeout 50m ./test/failure/sdk ;;
 differential) SEEDS="${SEEDS:-1-24}" run $ci -parallel 2 -run NoWorse -timeout 2h ./test/failure/differential ;; # a seed runs four workers
 analysis) niceness=19 run $all -p 2 -timeout 20m ./test/nemesis/model ./test/documents/operations ;;
 llama)

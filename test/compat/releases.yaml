@@ -9,7 +9,7 @@
 - commit: d8c4b0559a6521d4687d166786a79040f72b9ebd
 
 - commit: 56eface97c5873ee90aa786ed8aee8ecc073a798
-  nightly: [output, rolling]
+  nightly: &runs [guide, commands, settings, output, data, rolling, adopted]
   accepted:
     terraform: &exampleRoots
       "examples/invoices/kubernetes: the module is gone": &copied
@@ -17,7 +17,7 @@
       "examples/shop/kubernetes: the module is gone": *copied
 
 - commit: ba3f66a3c5c4c6dab4c45397e526c1b11f78cb1b
-  nightly: [output, rolling]
+  nightly: *runs
   accepted:
     terraform: *exampleRoots
     output: &noGuards
@@ -30,7 +30,7 @@
       "no longer true: kesita adopt (undo): .unguarded[] is a string": *empty
 
 - commit: 1121f21bc244b2a63618e4848c4239099ccdc2ed
-  nightly: [output, rolling]
+  nightly: *runs
   accepted:
     terraform:
       "examples/invoices/kubernetes: the module is gone": *copied
@@ -38,7 +38,7 @@
 
 - commit: 3d84e3aa7dd10edeec3e6d07bbf6feb216996c62
   except: [adopted]
-  nightly: [output, rolling]
+  nightly: *runs
   accepted:
     terraform:
       'modules/postgres: the default of server_version was "17" and is null': a new server still gets 17, and an existing one keeps its version
@@ -46,6 +46,7 @@
 # Its Go packages, commands and Terraform inputs were replaced before the promises were made; docs/upgrade.md says where the replacements are listed.
 - commit: a0b176f357a313b955bb06eb9d484515b53477a6
   checks: [guide, addresses, data]
+  nightly: *runs
   accepted:
     data:
       "product: workflow_coordination.quarantine or one of its columns is gone": &moved

@@ -1,4 +1,4 @@
-//go:build integration && !linux
+//go:build nightly && !linux
 
 package sdk_test
 

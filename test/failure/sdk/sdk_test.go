@@ -1,4 +1,4 @@
-//go:build integration
+//go:build nightly
 
 // Package sdk_test runs the SDK's own tests, of the release that is linked, in databases that carry the platform's
 // guards: a session that is no worker and has no identity must not notice them. tests.txt is the list, with a reason
