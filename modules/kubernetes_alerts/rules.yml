@@ -299,6 +299,8 @@ groups:
       - alert: KesitaDbosReadiness
         expr: |
           max by (namespace, application, pod, executor_id) (kesita_worker_unready{namespace=~".*"}) > 0
+            # An outage has an alert of its own.
+            unless on (namespace) kesita_database_up{namespace=~".*"} == 0
         for: 2m
         labels:
           runbook: dbos_readiness

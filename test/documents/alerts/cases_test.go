@@ -254,6 +254,10 @@ func workerCases() []testCase {
 			rule: "dbos_readiness", name: "for two minutes, whichever check fails", at: "2m", series: series{unready("pool"): "1 1 0", unready("ledger"): "_ _ 1"},
 			fires: of("pod", "a", "executor_id", "a1"),
 		},
+		{
+			rule: "dbos_readiness", name: "during an outage", at: "5m", series: series{unready("lease"): always(1), databaseUp: always(0)},
+			also: map[string][]labels{"database_unavailable": {{"service": "orders"}}},
+		},
 		{rule: "dbos_readiness", name: "for a moment", at: "2m", series: series{unready("pool"): "0 1 1 0"}},
 	}
 }
