@@ -7,6 +7,17 @@
 # accepted: by check, differences that break no user, each with the reason. The key is the line that the check reports.
 
 - commit: d8c4b0559a6521d4687d166786a79040f72b9ebd
+  accepted:
+    terraform:
+      'examples/invoices/deploy/production: variable secrets was map(string) and is string': &sameJSON
+        These roots show what kesita init writes, and a team keeps its own. Both forms take the same JSON in TF_VAR_secrets.
+      'examples/invoices/deploy/production: the default of secrets was null and is "null"': *sameJSON
+      'examples/invoices/deploy/staging: variable secrets was map(string) and is string': *sameJSON
+      'examples/invoices/deploy/staging: the default of secrets was null and is "null"': *sameJSON
+      'examples/shop/deploy/production: variable secrets was map(string) and is string': *sameJSON
+      'examples/shop/deploy/production: the default of secrets was null and is "null"': *sameJSON
+      'examples/shop/deploy/staging: variable secrets was map(string) and is string': *sameJSON
+      'examples/shop/deploy/staging: the default of secrets was null and is "null"': *sameJSON
 
 - commit: 56eface97c5873ee90aa786ed8aee8ecc073a798
   nightly: &runs [guide, commands, settings, output, data, rolling, adopted]
