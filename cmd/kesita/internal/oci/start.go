@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"path"
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -83,6 +82,7 @@ func (c *container) start(given Start) (start Start, err error) {
 		if n == 0 && !found {
 			return start, fmt.Errorf("it has no program %s", word)
 		}
+		c.warnings = append(c.warnings, wrapperWarnings(name, program.text)...)
 		if n == 0 {
 			start.Command[0] = name
 		} else if !program.hasKesita {
@@ -98,13 +98,6 @@ func (c *container) start(given Start) (start Start, err error) {
 	return start, c.checkAccess(path.Join("/", c.config.WorkingDir), user)
 }
 
-var (
-	// plainWords matches a shell command that means the same without a shell.
-	plainWords = regexp.MustCompile(`^[\w ./:=,@+-]+$`)
-	// forwarding matches the line with which a script becomes a program, and passes its own arguments on.
-	forwarding = regexp.MustCompile(`(?m)^\s*exec\s+"?([\w./-]+)"?\s+"?\$\{?@}?"?\s*$`)
-)
-
 // splitCommand divides ENTRYPOINT and CMD after the word that starts the program. An init or a script before that word stays.
 func (c *container) splitCommand() (command, args []string, err error) {
 	const otherwise = "; name the program with --command, and the worker's arguments with --arg"
@@ -113,18 +106,22 @@ func (c *container) splitCommand() (command, args []string, err error) {
 		return nil, nil, errors.New("it has neither ENTRYPOINT nor CMD" + otherwise)
 	}
 	for n := 0; n < len(words); n++ {
-		if n+2 < len(words) && words[n+1] == "-c" && slices.Contains([]string{"sh", "ash", "bash", "dash"}, path.Base(words[n])) {
-			script := strings.Fields(strings.TrimPrefix(strings.TrimSpace(words[n+2]), "exec "))
-			if !plainWords.MatchString(strings.Join(script, " ")) || strings.Contains(script[0], "=") {
+		if line, is := shellCommand(words[n:]); is {
+			plain := withoutShell(line)
+			if len(plain) == 0 {
 				return nil, nil, errors.New("it starts with a shell command, to which the migration and the console cannot add their arguments" + otherwise)
 			}
-			words = slices.Concat(words[:n], script)
+			words = slices.Concat(words[:n], plain)
 		}
-		if c.startsProgram(words[n]) {
-			// Many scripts take either the program's arguments, or a whole command.
-			if n+1 < len(words) && c.startsProgram(words[n+1]) {
-				continue
-			}
+		_, named, _ := c.lookPath(words[n])
+		if dropsArguments(named.text) {
+			words = words[n:]
+			break
+		}
+		// Many scripts take either the program's arguments, or a whole command.
+		takesCommand := named.text != "" && n+1 < len(words) && c.startsProgram(words[n+1])
+		isUser := n > 0 && changesUser.MatchString(words[n-1])
+		if c.startsProgram(words[n]) && !takesCommand && !isUser {
 			return words[:n+1], words[n+1:], nil
 		}
 	}

@@ -33,12 +33,14 @@ func baseLayer(t *testing.T) v1.Layer {
 		entry{name: "usr/bin/shop", link: "../../app/shop"},
 		entry{name: "usr/bin/sh", mode: 0o755},
 		entry{name: "usr/bin/tini", mode: 0o755},
+		entry{name: "usr/bin/gosu", mode: 0o755},
 		entry{name: "etc/passwd", mode: 0o644, content: "root:x:0:0::/root:\napp:x:1001:1001::/app:\n"},
 		entry{name: "root/", mode: 0o700},
 		entry{name: "loop", link: "loop"},
 		entry{name: "any.sh", mode: 0o755, content: "#!/bin/sh\nexec \"$@\"\n"},
 		entry{name: "forward.sh", mode: 0o755, content: "#!/bin/sh\nset -e\nexec /app/shop \"$@\"\n"},
 		entry{name: "serve.sh", mode: 0o755, content: "#!/bin/sh\nexec /app/shop serve\n"},
+		entry{name: "start.sh", mode: 0o755, content: "#!/bin/sh\n# migrate first\nmigrate up\nexec gosu app \"$@\"\n"},
 		entry{name: "bash.sh", mode: 0o755, content: "#!/bin/bash\nexec \"$@\"\n"},
 	)
 }
@@ -62,14 +64,21 @@ func TestInspect_FindsTheProgramTheArgumentsAndTheUser(t *testing.T) {
 		{v1.Config{Entrypoint: w("tini --"), Cmd: shell("shop serve"), User: "7"}, oci.Start{}, "/usr/bin/tini -- shop", "serve", 0},
 		{v1.Config{Entrypoint: w("/any.sh"), Cmd: w("shop serve"), User: "7"}, oci.Start{}, "/any.sh shop", "serve", 0},
 		{v1.Config{Entrypoint: w("/forward.sh"), Cmd: w("serve"), User: "7"}, oci.Start{}, "/forward.sh", "serve", 0},
+		{v1.Config{Cmd: w("/bin/sh -eo pipefail -c /app/shop"), User: "7"}, oci.Start{}, "/app/shop", "", 0},
+		{v1.Config{Cmd: []string{"sh", "-ec", "shop serve"}, User: "7"}, oci.Start{}, "/usr/bin/shop", "serve", 0},
+		{v1.Config{Cmd: w("sh -e /forward.sh -c shop.yml"), User: "7"}, oci.Start{}, "/usr/bin/sh -e /forward.sh", "-c shop.yml", 0},
+		{v1.Config{Entrypoint: w("/app/shop"), Cmd: w("shop"), User: "7"}, oci.Start{}, "/app/shop", "shop", 0},
+		{v1.Config{Cmd: w("gosu shop shop serve"), User: "7"}, oci.Start{}, "/usr/bin/gosu shop shop", "serve", 0},
 		{v1.Config{Cmd: w("/app/shop help"), User: "7"}, oci.Start{Args: w("work")}, "/app/shop", "work", 0},
 		{v1.Config{Cmd: w("/serve.sh"), User: "7"}, oci.Start{Command: w("/app/shop"), Args: w("serve")}, "/app/shop", "serve", 0},
 	} {
 		found, err := push(t, repository, imageOf(t, "amd64", c.config, base)).Inspect(c.given)
-		require.NoError(t, err, "%+v", c.config)
-		require.Equal(t, w(c.command), found.Command)
-		require.Equal(t, w(c.args), found.Args)
-		require.Equal(t, c.user, found.User, c.config.User)
+		t.Run(c.command, func(t *testing.T) {
+			require.NoError(t, err, "%+v", c.config)
+			require.Equal(t, w(c.command), found.Command)
+			require.Equal(t, w(c.args), found.Args)
+			require.Equal(t, c.user, found.User, c.config.User)
+		})
 	}
 }
 
@@ -84,6 +93,8 @@ func TestInspect_RefusesWhatCannotWorkWithItsCause(t *testing.T) {
 		"neither ENTRYPOINT nor CMD":        {},
 		"starts with a shell command":       {config: v1.Config{Cmd: shell("shop migrate && shop serve")}},
 		"does not pass its arguments":       {config: v1.Config{Cmd: w("/serve.sh")}},
+		"/serve.sh does not pass":           {config: v1.Config{Entrypoint: w("/serve.sh"), Cmd: w("/app/shop")}},
+		"cannot add their arguments":        {config: v1.Config{Cmd: shell("shop migrate\nshop serve")}},
 		"needs /bin/bash":                   {config: v1.Config{Cmd: w("/bash.sh shop")}},
 		"no program /loop":                  {config: v1.Config{Cmd: w("/loop")}},
 		"may not use /root":                 {config: v1.Config{Cmd: w("shop"), WorkingDir: "/root/"}},
@@ -94,8 +105,20 @@ func TestInspect_RefusesWhatCannotWorkWithItsCause(t *testing.T) {
 		"needs /lib/absent.so":              {v1.Config{Cmd: w("shop")}, []entry{dynamic}},
 	} {
 		_, err := push(t, repository, imageOf(t, "amd64", c.config, base, layerOf(t, c.above...))).Inspect(oci.Start{})
-		require.ErrorContains(t, err, cause)
+		t.Run(cause, func(t *testing.T) { require.ErrorContains(t, err, cause) })
 	}
+}
+
+func TestInspect_WarnsOfAScriptThatMigratesOrChangesTheUser(t *testing.T) {
+	t.Parallel()
+	repository, base := newRepository(t, false), baseLayer(t)
+	warnings := func(script string) string {
+		found, err := push(t, repository, imageOf(t, "amd64", v1.Config{Cmd: []string{script, "shop"}}, base)).Inspect(oci.Start{})
+		require.NoError(t, err)
+		return strings.Join(found.Warnings, "; ")
+	}
+	require.Regexp(t, "/start.sh seems to migrate.*/start.sh seems to change the user", warnings("/start.sh"))
+	require.NotContains(t, warnings("/any.sh"), "seems to")
 }
 
 func TestInspect_ReadsEveryPlatformOfAnIndex(t *testing.T) {
