@@ -44,7 +44,7 @@ func (c releaseCheckCommand) Run(ctx context.Context, s *operator.Session) error
 			root = filepath.Join(c.Source, "environments/production/workers")
 		}
 	}
-	trusted, _, err := trustedKeys(s, root)
+	trusted, _, err := trustedKeys(ctx, s, root)
 	if err != nil {
 		return operator.Refused(err)
 	}

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"context"
 	"crypto/ed25519"
 	"crypto/x509"
 	"encoding/pem"
@@ -9,6 +10,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -28,13 +30,15 @@ type releaseKeyCommand struct {
 }
 
 // Run implements kong's command.
-func (c releaseKeyCommand) Run(s *operator.Session) error {
+func (c releaseKeyCommand) Run(ctx context.Context, s *operator.Session) error {
 	if err := requireRoot("--production", c.Production); err != nil {
 		return err
 	}
 	key, err := readKey(c.File)
 	created := errors.Is(err, fs.ErrNotExist)
-	if created {
+	if created && wouldBeCommitted(ctx, c.Production, c.File) {
+		err = fmt.Errorf("git would commit the private key %s; name a file outside your repository", c.File)
+	} else if created {
 		key, err = createKey(c.File)
 	}
 	if err != nil {
@@ -48,6 +52,12 @@ func (c releaseKeyCommand) Run(s *operator.Session) error {
 		step(s, "warning: another key has signed production's release; add it too, or you cannot plan that release or roll back to it")
 	}
 	return s.Print(addedKey{c.File, created, filepath.Join(c.Production, trustedFile)})
+}
+
+// wouldBeCommitted says whether an absolute path is in the repository of a root, and not ignored there.
+func wouldBeCommitted(ctx context.Context, root, file string) bool {
+	exit, is := errors.AsType[*exec.ExitError](exec.CommandContext(ctx, "git", "-C", root, "check-ignore", "--quiet", "--", file).Run())
+	return is && exit.ExitCode() == 1
 }
 
 // addedKey is what release key prints.
@@ -138,18 +148,28 @@ func trust(root string, key ed25519.PublicKey) (signature.Trusted, error) {
 
 // trustedKeys returns the keys of the variable or else of a root's trustedFile, and which of the two it has read. The variable wins,
 // because a pull request cannot change it. The error matches fs.ErrNotExist if there is neither.
-func trustedKeys(s *operator.Session, root string) (trusted signature.Trusted, source string, err error) {
+func trustedKeys(ctx context.Context, s *operator.Session, root string) (trusted signature.Trusted, source string, err error) {
 	source, text := variables.TrustedKeys, []byte(s.Getenv(variables.TrustedKeys))
 	if len(text) == 0 {
 		source = filepath.Join(root, trustedFile)
 		if text, err = os.ReadFile(source); err != nil {
-			return nil, source, fmt.Errorf("read the trusted keys: %w; add your key with kesita release key, or set %s", err, variables.TrustedKeys)
+			return nil, source, fmt.Errorf("read the trusted keys: %w; %s", err, adviceWithoutKeys(ctx, root))
 		}
 	}
 	if trusted, err = signature.ParseTrusted(string(text)); err != nil {
 		return nil, source, fmt.Errorf("read %s: %w", source, err)
 	}
 	return trusted, source, nil
+}
+
+// adviceWithoutKeys says how to get a trustedFile. A rollback deletes one that was first committed together with the reverted release.
+// It is not read from git's history, because the team may have deleted it to withdraw a key.
+func adviceWithoutKeys(ctx context.Context, root string) string {
+	deletion, _ := exec.CommandContext(ctx, "git", "-C", root, "log", "-1", "--diff-filter=D", "--format=%h", "--", trustedFile).Output()
+	if commit := strings.TrimSpace(string(deletion)); commit != "" {
+		return fmt.Sprintf("if a rollback has deleted the file, run: git restore --source=%s~ %s", commit, filepath.Join(root, trustedFile))
+	}
+	return "add your key with kesita release key, or set " + variables.TrustedKeys
 }
 
 // promotionKeys are the keys of one promotion.
@@ -161,8 +181,8 @@ type promotionKeys struct {
 	unlisted bool
 }
 
-func (c releasePromoteCommand) keys(s *operator.Session) (promotionKeys, error) {
-	trusted, source, err := trustedKeys(s, c.Production)
+func (c releasePromoteCommand) keys(ctx context.Context, s *operator.Session) (promotionKeys, error) {
+	trusted, source, err := trustedKeys(ctx, s, c.Production)
 	keys := promotionKeys{trusted: trusted, unlisted: errors.Is(err, fs.ErrNotExist)}
 	hasKey := c.Key+s.Getenv(variables.SigningKey) != ""
 	switch {

@@ -56,7 +56,7 @@ func (c releasePromoteCommand) Run(ctx context.Context, s *operator.Session) err
 	} else if c.Staging == "" && c.Only != "sign" {
 		return operator.Refused(errors.New("name staging's Terraform root with --staging"))
 	}
-	keys, err := c.keys(s)
+	keys, err := c.keys(ctx, s)
 	if err != nil {
 		return operator.Refused(err)
 	}
@@ -83,7 +83,7 @@ func (c releasePromoteCommand) finish(s *operator.Session, done promotion, keys 
 		if _, err := trust(c.Production, keys.trusted[0]); err != nil {
 			return err
 		}
-		step(s, "only the keys in %s count from now on; commit that file", filepath.Join(c.Production, trustedFile))
+		step(s, "only the keys in %s count from now on; commit that file by itself, so that no rollback reverts it", filepath.Join(c.Production, trustedFile))
 	}
 	if err := s.Print(done); err != nil || done.Plan == "" {
 		return err
