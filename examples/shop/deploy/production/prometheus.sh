@@ -4,7 +4,10 @@ set -eu
 to="${1:?name the folder of prometheus.yml}/kesita-shop-production-shop"
 get() { kubectl --kubeconfig "$KUBE_CONFIG_PATH" --context 'example' --namespace shop-production get "$@"; }
 
-jobs=$(terraform -chdir="$(dirname "$0")" output -raw scrape_configs)
+root=$(dirname "$0") terraform=terraform
+if grep -qs opentofu "$root/.terraform.lock.hcl" && command -v tofu >/dev/null; then terraform=tofu; fi
+
+jobs=$("$terraform" -chdir="$root" output -raw scrape_configs)
 rules=$(get configmap shop-alerts -o 'jsonpath={.data.rules\.yml}')
 token=$(get secret shop-console -o 'go-template={{.data.token | base64decode}}')
 printf '%s\n' "$jobs" >"$to.scrape.yml"
