@@ -1,6 +1,7 @@
 package plain
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -34,6 +35,8 @@ type Progress struct {
 	mu         sync.Mutex
 	byWorkflow map[string]*position
 	lastNumber int64
+	// byGoroutine has the step that each goroutine began last. Retries removes those that have ended.
+	byGoroutine map[uint64]stepID
 }
 
 // Idle is a running workflow that shows no progress.
@@ -48,7 +51,7 @@ type Idle struct {
 // NewProgress returns a Progress for the workflows that runs follows. It passes their waits on to
 // waits.
 func NewProgress(runs *Runs, waits *Waits) *Progress {
-	return &Progress{runs: runs, waits: waits, fenceOf: runs.FenceOf, byWorkflow: map[string]*position{}}
+	return &Progress{runs: runs, waits: waits, fenceOf: runs.FenceOf, byWorkflow: map[string]*position{}, byGoroutine: map[uint64]stepID{}}
 }
 
 // Idle returns the running workflows that are not inside a step. It also forgets workflows that
@@ -197,6 +200,9 @@ func (p *Progress) advance(run undocumented.Run, step stepStatement, hasRow bool
 		return false
 	case undocumented.StepLookup:
 		at.lookedUp(weak.Make(run.Anchor), step, hasRow)
+		if step.purpose == undocumented.Working && !hasRow {
+			p.byGoroutine[cmp.Or(step.goroutine, at.goroutine)] = stepID{run.WorkflowID, step.Number}
+		}
 	default:
 		endsWait = at.recorded(step.Number)
 	}

@@ -25,30 +25,42 @@ func (p *Progress) NoteRetry(record slog.Record) {
 	caller := goroutine.ID()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, at := range p.byWorkflow {
-		for number, step := range at.open {
-			if number == at.wait || cmp.Or(step.goroutine, at.goroutine) != caller {
-				continue
-			}
-			if step.retry == nil {
-				step.retry = &Retry{Began: step.began}
-			}
-			step.retry.Retry = retry
-			at.open[number] = step
+	if id, step, open := p.stepOn(caller); open {
+		if step.retry == nil {
+			step.retry = &Retry{Began: step.began}
+			p.byWorkflow[id.workflowID].open[id.number] = step
 		}
+		step.retry.Retry = retry
 	}
 }
 
+type stepID struct {
+	workflowID string
+	number     int
+}
+
+// stepOn returns the step that is open on a goroutine. The caller holds mu.
+func (p *Progress) stepOn(goroutineID uint64) (id stepID, step openStep, open bool) {
+	id = p.byGoroutine[goroutineID]
+	if at := p.byWorkflow[id.workflowID]; at != nil {
+		step, open = at.open[id.number]
+		open = open && cmp.Or(step.goroutine, at.goroutine) == goroutineID // a later run may have begun the same step
+	}
+	return id, step, open
+}
+
 // Retries returns, for each running workflow that has one, the step that the SDK has retried longest.
+// It also forgets the goroutines of steps that have ended, so it must be called periodically.
 func (p *Progress) Retries() map[string]Retry {
 	retries := map[string]Retry{}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for id, at := range p.byWorkflow {
-		for _, step := range at.open {
-			if other, found := retries[id]; step.retry != nil && (!found || step.retry.Began.Before(other.Began)) {
-				retries[id] = *step.retry
-			}
+	for goroutineID := range p.byGoroutine {
+		id, step, open := p.stepOn(goroutineID)
+		if other, found := retries[id.workflowID]; !open {
+			delete(p.byGoroutine, goroutineID)
+		} else if step.retry != nil && (!found || step.retry.Began.Before(other.Began)) {
+			retries[id.workflowID] = *step.retry
 		}
 	}
 	return retries
