@@ -34,29 +34,34 @@ $$;
 -- between two tries keeps its previous blocker. A step may outlive its erased workflow, and its error
 -- is then not stored again.
 create or replace function workflow_coordination.note_slow_steps(p_executor uuid, p_steps jsonb) returns void
-language plpgsql security definer set search_path = pg_catalog, pg_temp as $$
+language plpgsql security definer set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as $$
+declare
+    blockers jsonb; -- by workflow and step, because a join could be planned as a nested loop
 begin
     perform workflow_coordination.hold_lease(p_executor);
     with before as (
         delete from workflow_coordination.slow_step s where s.executor_id = p_executor
                returning s.workflow_id, s.step, s.blocker
     )
+    select jsonb_object_agg(array[b.workflow_id, b.step]::text, b.blocker) into blockers
+      from before b where b.blocker is not null;
     insert into workflow_coordination.slow_step (executor_id, workflow_id, step, since, try, pausing, fault, host,
                                                  called_at, blocker, error, next_at)
     select p_executor, n.workflow_id, n.step, now() - n.age_ms * interval '1 ms', n.try, n.pausing, n.fault, n.host,
            case when n.host <> '' then now() - n.call_ms * interval '1 ms' end,
-           case when n.pausing then (
-               select min(b.blocker) from before b where (b.workflow_id, b.step) = (n.workflow_id, n.step))
-                else workflow_coordination.blocker_of(n.sessions) end,
-           case when n.error is not null and workflow_coordination.status_of(n.workflow_id) is not null
-                then n.error end,
+           case when n.pausing then blockers ->> array[n.workflow_id, n.step]::text
+                when n.sessions <> '{}' then workflow_coordination.blocker_of(n.sessions) end,
+           (select n.error from dbos.workflow_status w where n.error is not null and w.workflow_uuid = n.workflow_id),
            case when n.pausing then now() + n.next_ms * interval '1 ms' end
       from jsonb_to_recordset(p_steps) n (workflow_id text, step text, age_ms bigint, try integer, pausing boolean,
                                           fault text, host text,
                                           call_ms bigint, sessions integer[], error text, next_ms bigint);
     delete from workflow_coordination.slow_step s where s.slow_step_id = any (array(
         select o.slow_step_id from workflow_coordination.slow_step o
-         where (select e.state <> 'active' from workflow_coordination.executor e where e.executor_id = o.executor_id)
+         where o.executor_id = any (array(
+               select r.executor_id from (select distinct executor_id from workflow_coordination.slow_step offset 0) r
+                where (select e.state <> 'active' from workflow_coordination.executor e
+                        where e.executor_id = r.executor_id)))
            for update skip locked));
 end
 $$;

@@ -44,7 +44,7 @@ begin
            delay_until_epoch_ms = floor(extract(epoch from clock_timestamp()) * 1000) + p_delay_ms
      where w.workflow_uuid = any (left_over) and w.status = 'ENQUEUED';
     return blamed || array(
-        select distinct r.id
+        select r.id
           from unnest(p_running, p_lasts, p_counts, p_continued) r (id, last_step, checkpoints, continued)
          where r.checkpoints > (
                    select count(*) from dbos.operation_outputs o
@@ -54,10 +54,15 @@ begin
                select from dbos.operation_outputs o
                 where (o.workflow_uuid, o.function_id, o.function_name, o.output)
                       = (r.id, 0, 'kesita.continued', workflow_coordination.encoded(to_json(r.continued))))
-            or r.id in (select w.parent_workflow_id from dbos.workflow_status w where w.workflow_uuid = any (left_over))
-            or r.id not in (select unnest(claims)) and not exists (
+        -- IN and NOT IN would search a list for each run, once that list does not fit into work_mem.
+        union
+        (select unnest(p_running) intersect
+         select w.parent_workflow_id from dbos.workflow_status w where w.workflow_uuid = any (left_over))
+        union
+        select r.id from (select unnest(p_running) except select unnest(claims)) r (id)
+         where not exists (
                select from dbos.workflow_status w
-                where w.workflow_uuid = r.id and w.status = 'CANCELLED' and w.executor_id = p_executor::text));
+                where w.workflow_uuid = r.id and w.status = 'CANCELLED' and w.executor_id = p_executor::text offset 0));
 end
 $$;
 

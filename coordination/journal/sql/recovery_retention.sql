@@ -27,17 +27,26 @@ declare
     ids text[];
 begin
     with looked_at as materialized (
-        select w.workflow_uuid as id, w.completed_at as ended from dbos.workflow_status w
+        select w.workflow_uuid as id, w.completed_at as ended, w.parent_workflow_id as parent
+          from dbos.workflow_status w
          where w.completed_at >= p_after_ms and w.completed_at < before_ms
            and (w.completed_at, w.workflow_uuid) > (p_after_ms, p_after_id)
          order by w.completed_at, w.workflow_uuid limit p_limit
     ), last as (
         select l.ended, l.id from looked_at l order by l.ended desc, l.id desc limit 1
+    ), candidate as materialized (
+        -- Each round meets the children of sleeping parents again. This is the common case of
+        -- needed_by, at a fraction of its cost.
+        select l.id from looked_at l where not exists (
+            select from (select status from dbos.workflow_status where workflow_uuid = l.parent offset 0) p
+             where p.status not in ('SUCCESS', 'ERROR', 'CANCELLED')
+               and (select o.function_name = 'kesita.continued' and o.completed_at_epoch_ms > l.ended
+                      from dbos.operation_outputs o where (o.workflow_uuid, o.function_id) = (l.parent, 0)) is not true)
     ), finished as (
         -- FOR UPDATE rechecks the status after taking the row lock, because a cancelled workflow
         -- may have been resumed. coalesce keeps the planner from using the index on completed_at,
         -- because these rows should be found by their key.
-        select w.workflow_uuid as id from looked_at l join dbos.workflow_status w on w.workflow_uuid = l.id
+        select w.workflow_uuid as id from candidate l join dbos.workflow_status w on w.workflow_uuid = l.id
          where w.status in ('SUCCESS', 'ERROR', 'CANCELLED') and coalesce(w.completed_at, before_ms) < before_ms
            and (w.application_name = own.application_name or w.application_name is null)
            and not (w.status = 'CANCELLED' and exists (select from workflow_coordination.set_aside q
