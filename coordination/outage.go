@@ -23,6 +23,7 @@ func (r *Runtime) checkRuns(ctx context.Context, tx pgx.Tx, change lease.Change)
 		return nil
 	}
 	r.outages.Note()
+	r.fence.ServerChanged()
 	if change.Intact {
 		r.logChange(ctx, change, 0, 0)
 		return nil

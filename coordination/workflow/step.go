@@ -1,6 +1,7 @@
 package workflow
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/internal/signin"
 	"github.com/kesita/platform/coordination/journal"
+	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/internal/tracing"
 )
@@ -69,6 +71,8 @@ type step struct {
 	fenced bool
 	// away is set once an outage of the database has used up some of the budget.
 	away bool
+	// disconnected is when the first try began that lost a session, of any database. It is zero if none has.
+	disconnected time.Time
 	// refused is set if the last try failed because the worker's login was refused.
 	refused bool
 	// ownTries is set by Tries.
@@ -243,7 +247,7 @@ func execute[R any](ctx context.Context, s *step, fn func(context.Context) (R, e
 		case pgerr.Of(err) == pgerr.Fenced:
 			return none, s.host.endProcess(ctx, event.FenceRefused, err, s.attrs(err)...)
 		case s.host.isTemporary(ctx, err):
-			s.noteTemporary(err)
+			s.noteTemporary(err, tried)
 		case !s.calls.retryable(err):
 			return out, err
 		case !s.ownTries && s.calls.throttled():
@@ -265,9 +269,15 @@ func execute[R any](ctx context.Context, s *step, fn func(context.Context) (R, e
 	}
 }
 
-// noteTemporary remembers whether a try has met an outage or a refused login.
-func (s *step) noteTemporary(err error) {
+// noteTemporary remembers whether a try has met an outage or a refused login. A session that was ended is no proof
+// of an outage: it may be another database's, or an administrator may end it in each try.
+func (s *step) noteTemporary(err error, tried time.Time) {
 	s.refused = signin.Refused(err)
+	_, broken := errors.AsType[*pgerr.ConnectionError](err) // only the worker's own connections have this type
+	if pgerr.Disconnected(err) && !s.refused && !broken && !lease.FailedToConnect(err) {
+		s.disconnected = cmp.Or(s.disconnected, tried)
+		return
+	}
 	s.away = s.away || s.refused || pgerr.Of(err) == pgerr.Outage
 }
 
@@ -275,7 +285,7 @@ func (s *step) noteTemporary(err error) {
 // unreachable, it keeps asking until the lease is confirmed or lost, or the budget is used up. It gives up at
 // once if the worker's login is refused, so that a peer can run the step.
 func (s *step) awaitLease(ctx, limited context.Context) error {
-	if s.fenced && !s.refused {
+	if s.fenced && !s.refused && s.disconnected.IsZero() {
 		return nil
 	}
 	for logged := false; ; logged = true {
@@ -313,7 +323,7 @@ func (s *step) timeoutError(ctx, limited context.Context, last error) error {
 	r := runOf(ctx)
 	if r.fence != nil && !s.away { // the function itself may have been waiting for the database
 		_, err := s.host.config.CheckLease(ctx)
-		s.away = pgerr.Of(err) == pgerr.Outage
+		s.away = pgerr.Of(err) == pgerr.Outage || !s.disconnected.IsZero() && r.fence.ServerChangedSince(s.disconnected)
 	}
 	if r.fence != nil && s.away {
 		r.fence.Abort()

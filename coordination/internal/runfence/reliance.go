@@ -66,6 +66,15 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
+// ServerChanged notes that the server has restarted, or is another one.
+func (f *Fence) ServerChanged() { f.serverChanged.Store(new(time.Now())) }
+
+// ServerChangedSince reports whether that was noted after the given time.
+func (r *Run) ServerChangedSince(since time.Time) bool {
+	changed := r.fence.serverChanged.Load()
+	return changed != nil && changed.After(since)
+}
+
 // Account is what the runs of a process rely on, by workflow ID.
 type Account struct {
 	// Running may continue if the server has their claims, and Checkpoints many consecutive checkpoints that end with

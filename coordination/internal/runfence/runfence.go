@@ -59,6 +59,8 @@ type Fence struct {
 	latest map[string]weak.Pointer[Run]
 	// withoutRun has the uses that steps make with a context that belongs to no run. They count for every running step.
 	withoutRun usage
+	// serverChanged is the time of the last call of ServerChanged, or nil.
+	serverChanged atomic.Pointer[time.Time]
 	// barred maps the ID of each goroutine that may not write to the argument of Bar. barredCount is the number of those
 	// that can run, so that the ID need not be read while there are none.
 	barred      sync.Map
