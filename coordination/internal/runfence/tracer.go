@@ -101,6 +101,9 @@ func Done(conn *pgx.Conn) {
 // finish is Done for a statement with this context. If it was refused, the connection is closed: the
 // statement may have been meant to release a session lock or to undo a SET.
 func finish(ctx context.Context, conn *pgx.Conn, err error) {
+	if w := witnessOf(conn); w != nil {
+		w.reading.Store(false)
+	}
 	endUse(conn, statementKey)
 	holderOf(conn).NoteCut(conn, err)
 	Done(conn)
@@ -157,7 +160,9 @@ func (t Tracer) TraceAcquireEnd(ctx context.Context, _ *pgxpool.Pool, data pgxpo
 	case !acquisition.ByDatabaseSQL:
 		data.Conn.PgConn().CustomData()[keptKey] = true
 	}
-	if acquisition.Exposed {
+	if acquisition.ForTransaction {
+		t.beginUse(data.Conn, transactionKey)
+	} else if acquisition.Exposed {
 		t.beginUse(data.Conn, acquisitionKey)
 	}
 }
@@ -166,18 +171,19 @@ func (t Tracer) TraceAcquireEnd(ctx context.Context, _ *pgxpool.Pool, data pgxpo
 func (t Tracer) TraceRelease(_ *pgxpool.Pool, data pgxpool.TraceReleaseData) {
 	endUse(data.Conn, statementKey)
 	endUse(data.Conn, acquisitionKey)
+	endTransaction(data.Conn)
 	delete(data.Conn.PgConn().CustomData(), keptKey)
 	Done(data.Conn)
 }
 
-// begin returns the context with which to send a statement. writes says that it may write or commit, and barred that
-// Fence.Bar forbids it.
-func (t Tracer) begin(ctx context.Context, conn *pgx.Conn, writes, barred bool) context.Context {
+// begin returns the context with which to send a statement. barred says that Fence.Bar forbids it.
+func (t Tracer) begin(ctx context.Context, conn *pgx.Conn, does effect, barred bool) context.Context {
 	ctx = Admit(ctx, conn, t.RunOf(ctx))
 	if barred {
 		return Refuse(ctx)
 	}
-	if writes {
+	ctx, counts := t.mayWrite(ctx, conn, does)
+	if counts {
 		t.beginUse(conn, statementKey)
 	}
 	return ctx
@@ -185,7 +191,7 @@ func (t Tracer) begin(ctx context.Context, conn *pgx.Conn, writes, barred bool) 
 
 // TraceQueryStart implements pgx.QueryTracer.
 func (t Tracer) TraceQueryStart(ctx context.Context, conn *pgx.Conn, data pgx.TraceQueryStartData) context.Context {
-	return t.begin(ctx, conn, t.counts(data.SQL), t.Writes.refusesBarred(data.SQL))
+	return t.begin(ctx, conn, t.effectOf(data.SQL), t.Writes.refusesBarred(data.SQL))
 }
 
 // TraceQueryEnd implements pgx.QueryTracer.
@@ -196,8 +202,11 @@ func (t Tracer) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, data pgx.Trac
 // TraceBatchStart implements pgx.BatchTracer.
 func (t Tracer) TraceBatchStart(ctx context.Context, conn *pgx.Conn, data pgx.TraceBatchStartData) context.Context {
 	refused := func(q *pgx.QueuedQuery) bool { return t.Writes.refusesBarred(q.SQL) }
-	writes := slices.ContainsFunc(data.Batch.QueuedQueries, func(q *pgx.QueuedQuery) bool { return t.counts(q.SQL) })
-	return t.begin(ctx, conn, writes, t.Writes.Barred() && slices.ContainsFunc(data.Batch.QueuedQueries, refused))
+	does := reads
+	if slices.ContainsFunc(data.Batch.QueuedQueries, func(q *pgx.QueuedQuery) bool { return t.effectOf(q.SQL) != reads }) {
+		does = writes
+	}
+	return t.begin(ctx, conn, does, t.Writes.Barred() && slices.ContainsFunc(data.Batch.QueuedQueries, refused))
 }
 
 // TraceBatchQuery implements pgx.BatchTracer.
@@ -210,7 +219,7 @@ func (t Tracer) TraceBatchEnd(ctx context.Context, conn *pgx.Conn, data pgx.Trac
 
 // TraceCopyFromStart implements pgx.CopyFromTracer.
 func (t Tracer) TraceCopyFromStart(ctx context.Context, conn *pgx.Conn, _ pgx.TraceCopyFromStartData) context.Context {
-	return t.begin(ctx, conn, true, t.Writes.Barred())
+	return t.begin(ctx, conn, writes, t.Writes.Barred())
 }
 
 // TraceCopyFromEnd implements pgx.CopyFromTracer.

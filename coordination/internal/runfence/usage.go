@@ -9,8 +9,9 @@ import (
 	"github.com/kesita/platform/coordination/internal/undocumented"
 )
 
-// usage says when the application's connections were last used in a way that may have written. That includes every
-// commit, and all the time for which the application holds a connection, because pgconn has no tracer.
+// usage says when the application's connections were last used in a way that may have written. That includes a
+// commit, and all the time for which the application holds a connection, because pgconn has no tracer. The exception is a
+// transaction that has only read; see witness.
 type usage struct {
 	mu sync.Mutex
 	// open counts the uses that have not ended. They may have committed at any time.
@@ -24,11 +25,13 @@ func (u *usage) begin() {
 	u.open++
 }
 
-func (u *usage) end() {
+func (u *usage) end(mayHaveWritten bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.open--
-	u.ended = time.Now()
+	if mayHaveWritten {
+		u.ended = time.Now()
+	}
 }
 
 func (u *usage) latest() time.Time {
@@ -55,18 +58,24 @@ func (f *Fence) usageOf(run *Run) *usage {
 func (f *Fence) Wrote(run *Run) {
 	if u := f.usageOf(run); u != nil {
 		u.begin()
-		u.end()
+		u.end(true)
 	}
 }
 
 // The keys under which a connection keeps the *usage of its open uses.
 const (
 	acquisitionKey = "kesita.run.acquisition"
+	transactionKey = "kesita.run.transaction"
 	statementKey   = "kesita.run.statement"
 )
 
-// counts reports whether a statement is a use; see usage.
-func (t Tracer) counts(sql string) bool { return t.Writes != nil && effectOf(sql) != reads }
+// effectOf does not examine the statements of a pool whose writes do not count.
+func (t Tracer) effectOf(sql string) effect {
+	if t.Writes == nil {
+		return reads
+	}
+	return effectOf(sql)
+}
 
 // beginUse notes that a use of one of the application's connections begins.
 func (t Tracer) beginUse(conn *pgx.Conn, key string) {
@@ -84,6 +93,6 @@ func endUse(conn *pgx.Conn, key string) {
 	data := conn.PgConn().CustomData()
 	if u, open := data[key].(*usage); open {
 		delete(data, key)
-		u.end()
+		u.end(true)
 	}
 }

@@ -11,6 +11,8 @@ type Acquisition struct {
 	ByDatabaseSQL bool
 	// Exposed is true if the application gets the connection itself, and not only the results of traced statements.
 	Exposed bool
+	// ForTransaction is true instead if it gets a pgx.Tx, whose end releases the connection.
+	ForTransaction bool
 }
 
 // CurrentAcquisition tells a tracer of a pool who is acquiring a connection. It relies on the pool's methods calling
@@ -31,6 +33,8 @@ func acquisitionOf(frames *runtime.Frames) Acquisition {
 			acquiring = true
 		case name == pool+"Exec", name == pool+"Query", name == pool+"QueryRow", name == pool+"SendBatch", name == pool+"Ping":
 			return Acquisition{}
+		case name == pool+"BeginTx":
+			return Acquisition{ForTransaction: true}
 		case strings.HasPrefix(name, driver+"stdlib."):
 			found = Acquisition{ByDatabaseSQL: true}
 		case name == "database/sql.(*DB).Conn":
