@@ -198,7 +198,7 @@ func (j Journal) hideProbeQueues(q pgx.TraceQueryStartData) {
 func (j Journal) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, q pgx.TraceQueryEndData) {
 	j.Next.TraceQueryEnd(ctx, conn, q)
 	j.Progress.statementEnds(ctx, q)
-	j.Progress.noteReliance(ctx, q)
+	j.Progress.noteReliance(ctx, conn, q)
 	j.Backlog.statementEnds(conn, q)
 	if q.Err != nil && !undocumented.CalledBySDK() { // workflow.RunTransaction may use this pool
 		j.Runs.FenceOf(ctx).NoteCut(conn, q.Err)

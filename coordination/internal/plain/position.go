@@ -47,9 +47,9 @@ func (at *position) leaveWait() {
 }
 
 // lookedUp records that a run has looked for the checkpoint of a step.
-func (at *position) lookedUp(run weak.Pointer[byte], step stepStatement, found bool) {
-	if at.run != run {
-		at.run, at.goroutine = run, 0
+func (at *position) lookedUp(anchor *byte, step stepStatement, found bool) {
+	if at.run.Value() != anchor {
+		at.run, at.goroutine = weak.Make(anchor), 0
 		at.leaveWait()
 		clear(at.open)
 	}

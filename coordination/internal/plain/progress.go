@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"sync"
 	"time"
-	"weak"
 
 	"github.com/jackc/pgx/v5"
 
@@ -199,7 +198,7 @@ func (p *Progress) advance(run undocumented.Run, step stepStatement, hasRow bool
 	case undocumented.OtherUse:
 		return false
 	case undocumented.StepLookup:
-		at.lookedUp(weak.Make(run.Anchor), step, hasRow)
+		at.lookedUp(run.Anchor, step, hasRow)
 		if step.purpose == undocumented.Working && !hasRow {
 			p.byGoroutine[cmp.Or(step.goroutine, at.goroutine)] = stepID{run.WorkflowID, step.Number}
 		}
@@ -220,7 +219,7 @@ func (p *Progress) limitWait(run undocumented.Run, deadline time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	at := p.byWorkflow[run.WorkflowID]
-	if at == nil || at.timeout != nil || !at.onlyWaits() || at.run != weak.Make(run.Anchor) {
+	if at == nil || at.timeout != nil || !at.onlyWaits() || at.run.Value() != run.Anchor {
 		return
 	}
 	var timeout *time.Timer

@@ -12,13 +12,15 @@ import (
 
 // noteReliance tells the run of ctx about a step that begins, about a checkpoint that it has read or written, or about
 // a write that one of its steps has made through the SDK, such as a message.
-func (p *Progress) noteReliance(ctx context.Context, q pgx.TraceQueryEndData) {
+func (p *Progress) noteReliance(ctx context.Context, conn *pgx.Conn, q pgx.TraceQueryEndData) {
 	step, ofStep := ctx.Value(stepKey{}).(stepStatement)
 	hasRow := q.CommandTag.RowsAffected() > 0
 	switch {
 	case q.Err != nil:
 	case !ofStep:
-		if (hasRow && !q.CommandTag.Select() || q.CommandTag.String() == "COMMIT") && undocumented.InStep() {
+		// A write in a transaction counts at its commit. That saves most calls of InStep, which walks the stack.
+		committed := hasRow && !q.CommandTag.Select() && conn.PgConn().TxStatus() == 'I' || q.CommandTag.String() == "COMMIT"
+		if committed && undocumented.InStep() {
 			p.runs.config.Fence.Wrote(p.fenceOf(ctx))
 		}
 	case hasRow:
@@ -33,6 +35,9 @@ func (p *Progress) noteReliance(ctx context.Context, q pgx.TraceQueryEndData) {
 // holdStepInDoubt is called before a connection is taken from the SDK's pool. If that is for the checkpoint of a step
 // in doubt, it first lets the parallel steps finish. The wait is limited, because they may be waiting for this step.
 func (p *Progress) holdStepInDoubt(ctx context.Context) {
+	if !p.runs.config.Fence.ServerChangedSince(time.Time{}) {
+		return
+	}
 	run, inRun := p.runs.runOf(ctx)
 	if !inRun {
 		return

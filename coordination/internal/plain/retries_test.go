@@ -12,7 +12,9 @@ import (
 	"github.com/kesita/platform/coordination/timing"
 )
 
-func failedTry() slog.Record { return slog.NewRecord(time.Now(), slog.LevelError, "step failed, retrying", 0) }
+func failedTry() slog.Record {
+	return slog.NewRecord(time.Now(), slog.LevelError, "step failed, retrying", 0)
+}
 
 // retrying returns a Progress with so many retrying workflows. That with the ID "0" runs on the calling goroutine.
 func retrying(workflows int) *Progress {

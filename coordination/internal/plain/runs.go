@@ -3,6 +3,7 @@ package plain
 import (
 	"context"
 	"log/slog"
+	"reflect"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -55,7 +56,7 @@ type Config struct {
 type Runs struct {
 	config Config
 	sdk    atomic.Pointer[attached]
-	// byAnchor maps the weak.Pointer to a run's anchor to its *run. An entry is removed when the
+	// byAnchor maps the address of a run's anchor to its *run. An entry is removed when the
 	// run's context is garbage collected. entering serialises the additions.
 	byAnchor sync.Map
 	entering sync.Mutex
@@ -93,6 +94,7 @@ type run struct {
 	fence             *runfence.Run
 	workflowID, token string
 	anchor            weak.Pointer[byte]
+	address           uintptr
 	// parent is the run whose context this run's context is derived from, or nil.
 	parent *run
 	// standsIn is set if the record replaces that of a child which was interrupted before it used the
@@ -193,23 +195,31 @@ func (r *Runs) of(ctx context.Context) *run {
 	if !inRun {
 		return r.caller().aborted()
 	}
-	anchor := weak.Make(of.Anchor)
-	if known, found := r.byAnchor.Load(anchor); found {
-		return known.(*run)
+	if known := r.known(of.Anchor); known != nil {
+		return known
 	}
-	own := r.enter(of, anchor)
+	own := r.enter(of)
 	own.traced.Do(func() { r.beginTrace(ctx, own) })
 	return own
 }
 
-// enter creates the record of a run at its first use of the database.
-func (r *Runs) enter(of undocumented.Run, anchor weak.Pointer[byte]) *run {
-	r.entering.Lock()
-	defer r.entering.Unlock()
-	if known, found := r.byAnchor.Load(anchor); found {
+// known returns the record of the run with this anchor, or nil. A weak pointer would be a simpler key, but each weak.Make takes a
+// lock and searches a list. The address may have been that of a run whose record has not been removed yet.
+func (r *Runs) known(anchor *byte) *run {
+	if known, found := r.byAnchor.Load(reflect.ValueOf(anchor).Pointer()); found && known.(*run).anchor.Value() == anchor {
 		return known.(*run)
 	}
-	own := &run{workflowID: of.WorkflowID, token: of.Token, anchor: anchor}
+	return nil
+}
+
+// enter creates the record of a run at its first use of the database.
+func (r *Runs) enter(of undocumented.Run) *run {
+	r.entering.Lock()
+	defer r.entering.Unlock()
+	if known := r.known(of.Anchor); known != nil {
+		return known
+	}
+	own := &run{workflowID: of.WorkflowID, token: of.Token, anchor: weak.Make(of.Anchor), address: reflect.ValueOf(of.Anchor).Pointer()}
 	begun := make(chan struct{})
 	own.fence = r.config.Fence.Begin(of.WorkflowID, func() { <-begun; r.onFenceEnded(own) })
 	r.mu.Lock()
@@ -220,13 +230,13 @@ func (r *Runs) enter(of undocumented.Run, anchor weak.Pointer[byte]) *run {
 	if late {
 		own.fence.End()
 	}
-	r.byAnchor.Store(anchor, own)
+	r.byAnchor.Store(own.address, own)
 	runtime.AddCleanup(of.Anchor, r.forget, own)
 	return own
 }
 
 func (r *Runs) forget(gone *run) {
-	r.byAnchor.Delete(gone.anchor)
+	r.byAnchor.CompareAndDelete(gone.address, gone)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for child := range gone.children {

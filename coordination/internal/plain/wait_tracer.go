@@ -58,8 +58,8 @@ func (w *WaitTracer) TraceQueryStart(ctx context.Context, _ *pgx.Conn, q pgx.Tra
 }
 
 // TraceQueryEnd implements pgx.QueryTracer.
-func (w *WaitTracer) TraceQueryEnd(ctx context.Context, _ *pgx.Conn, q pgx.TraceQueryEndData) {
-	w.progress.noteReliance(ctx, q)
+func (w *WaitTracer) TraceQueryEnd(ctx context.Context, conn *pgx.Conn, q pgx.TraceQueryEndData) {
+	w.progress.noteReliance(ctx, conn, q)
 	if ctx.Value(stepKey{}) != nil || ctx.Value(endedKey{}) != nil {
 		w.progress.statementEnds(ctx, q)
 	}

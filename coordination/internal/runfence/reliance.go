@@ -66,14 +66,17 @@ func later(a, b time.Time) time.Time {
 	return a
 }
 
-// ServerChanged notes that the server has restarted, or is another one.
+// ServerChanged notes that the server has restarted, or is another one. Call it before Account.
 func (f *Fence) ServerChanged() { f.serverChanged.Store(new(time.Now())) }
 
 // ServerChangedSince reports whether that was noted after the given time.
-func (r *Run) ServerChangedSince(since time.Time) bool {
-	changed := r.fence.serverChanged.Load()
+func (f *Fence) ServerChangedSince(since time.Time) bool {
+	changed := f.serverChanged.Load()
 	return changed != nil && changed.After(since)
 }
+
+// ServerChangedSince is that of the run's Fence.
+func (r *Run) ServerChangedSince(since time.Time) bool { return r.fence.ServerChangedSince(since) }
 
 // Account is what the runs of a process rely on, by workflow ID.
 type Account struct {
