@@ -25,7 +25,8 @@ type StepOption func(*step)
 // Default: Timing.StepExecute (30 min). When the time is up, the step's context is cancelled, and
 // the step fails with [ErrStepBudget]. It may fail earlier, if its next try would be due only after
 // that. Time in the queue does not count, and neither does a try that a takeover cuts off. If an
-// outage of the database has used up some of the budget, the step is repeated with a new one.
+// outage of the database has used up some of the budget, the step is repeated with a new one. A session that
+// is ended while the database stays in service does not renew the budget.
 //
 // With a budget of 0 or less, the step fails without running, and its error matches both
 // [ErrRequest] and ErrStepBudget.
