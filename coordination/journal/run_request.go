@@ -2,6 +2,7 @@ package journal
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -62,8 +63,8 @@ func (r Request) EncodeWithKey(key string) ([]byte, error) {
 }
 
 // options returns the p_options argument of add_workflow(). The delay is counted from now. carrier
-// is the workflow's trace context, and may be nil.
-func (r Request) options(now time.Time, carrier map[string]string) map[string]any {
+// is the workflow's trace context, and may be nil. The result is text, which pgx can send in every query mode.
+func (r Request) options(now time.Time, carrier map[string]string) string {
 	options := map[string]any{"priority": r.Priority}
 	for name, value := range carrier {
 		options[name] = value
@@ -77,7 +78,8 @@ func (r Request) options(now time.Time, carrier map[string]string) map[string]an
 	if !r.Deadline.IsZero() {
 		options["deadline"] = r.Deadline.UnixMilli()
 	}
-	return options
+	text, _ := json.Marshal(options) // strings and numbers cannot fail
+	return string(text)
 }
 
 // keyed is what WithKey returns.

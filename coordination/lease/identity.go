@@ -21,6 +21,7 @@ import (
 	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/pgerr"
 	"github.com/kesita/platform/coordination/timing"
+	"github.com/kesita/platform/internal/dburl"
 	"github.com/kesita/platform/internal/startup"
 )
 
@@ -189,6 +190,15 @@ func keepsSession(conn *pgconn.PgConn, e *pgconn.PgError) bool {
 // PoolConfig parses url into the configuration of a pool whose sessions carry the executor's ID.
 // maxConns is the pool's size.
 func (id Identity) PoolConfig(url string, maxConns int32) (*pgxpool.Config, error) {
+	config, err := id.businessConfig(url, maxConns)
+	if err == nil {
+		dburl.DescribeStatements(config.ConnConfig)
+	}
+	return config, err
+}
+
+// businessConfig is PoolConfig for the application's statements, and so keeps any query mode of url.
+func (id Identity) businessConfig(url string, maxConns int32) (*pgxpool.Config, error) {
 	config, err := id.Parse(url)
 	if err != nil {
 		return nil, err

@@ -19,7 +19,7 @@ type Pool struct {
 // OpenPool returns a pool for url, which must point to the same database as control, because a
 // lease fences only one database. It does not connect until the pool is first used.
 func OpenPool(ctx context.Context, control *pgx.ConnConfig, id Identity, url string, maxConns int32) (*Pool, error) {
-	config, err := id.PoolConfig(url, maxConns)
+	config, err := id.businessConfig(url, maxConns)
 	if err != nil {
 		return nil, err
 	}

@@ -60,7 +60,17 @@ func Parse(url string) (*pgx.ConnConfig, error) {
 	if err != nil {
 		return nil, err
 	}
+	DescribeStatements(config.ConnConfig)
 	return config.ConnConfig, nil
+}
+
+// DescribeStatements replaces a query mode in which pgx does not learn the types of parameters, and so cannot encode the
+// arguments of Kesita's statements. The new mode leaves no prepared statement on the server either.
+func DescribeStatements(config *pgx.ConnConfig) {
+	if mode := config.DefaultQueryExecMode; mode == pgx.QueryExecModeExec || mode == pgx.QueryExecModeSimpleProtocol {
+		config.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
+		config.DescriptionCacheCapacity = max(config.DescriptionCacheCapacity, 512) // pgx's default
+	}
 }
 
 // Address returns a URL with only the login, the first server and the database of a connection string, so
@@ -81,6 +91,7 @@ func ParseForCommand(url string) (*pgxpool.Config, error) {
 		return nil, err
 	}
 	config.MaxConns, config.MinConns, config.MinIdleConns = commandConnections, 0, 0
+	DescribeStatements(config.ConnConfig)
 	return config, nil
 }
 

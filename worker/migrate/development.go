@@ -11,6 +11,7 @@ import (
 
 	"github.com/kesita/platform/coordination"
 	"github.com/kesita/platform/coordination/lease"
+	"github.com/kesita/platform/internal/dburl"
 	"github.com/kesita/platform/internal/installation"
 	"github.com/kesita/platform/internal/startup"
 	"github.com/kesita/platform/internal/variables"
@@ -28,6 +29,7 @@ import (
 func ForDevelopment() coordination.Option {
 	return func(c *coordination.Config) {
 		c.Prepare = func(ctx context.Context, database *pgxpool.Config, application string) error {
+			dburl.DescribeStatements(database.ConnConfig)
 			own := Installation{Name: variables.Lookup(c.Environ, variables.Installation)}
 			_, err := adopt(ctx, database, Adoption{Application: application, Installation: own}, true)
 			return err
