@@ -52,7 +52,7 @@ resource "terraform_data" "migration_verdict" {
 
           ${indent(2, self.output)}
 
-        Correct the cause, and apply again. For the whole log:
+        Correct the cause, and apply again. In a rollback to an image that refuses the newer schema, name its digest in skip_migration_for (migration.skip_for in the other modules). For the whole log:
 
           kubectl -n ${var.namespace} logs --tail=-1 -l job-name=${basename(self.triggers_replace)}
       EOT

@@ -23,7 +23,11 @@ data "kubernetes_config_map_v1" "rollout" {
   }
 
   # This puts off the reading in a first plan, which therefore needs no cluster.
-  depends_on = [kubernetes_service_account_v1.this]
+  depends_on = [kubernetes_service_account_v1.this, terraform_data.existing_account]
+}
+
+resource "terraform_data" "existing_account" {
+  count = var.service_account_name == null ? 0 : 1
 }
 
 locals {

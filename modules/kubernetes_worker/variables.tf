@@ -434,7 +434,7 @@ variable "replicas" {
 
   validation {
     condition     = var.replicas.min >= 2
-    error_message = "The number of replicas is below 2: nobody would take over from a worker that dies, in staging as in production. Write 2 or more."
+    error_message = "The number in replicas or replicas.min is below 2: nobody would take over from a worker that dies, in staging as in production. Write 2 or more."
   }
 
   validation {

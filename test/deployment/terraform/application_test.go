@@ -44,6 +44,7 @@ func podSpecs(t *testing.T, plan planned) map[string]string {
 func TestApplication_EveryPodStartsAsTheInputsOrTheReleaseSay(t *testing.T) {
 	t.Parallel()
 	const staged = `image = "localhost/web"
+		database_connections = 500
 		release = { images = { web = { digest = "DIGEST", command = ["/app"], args = ["serve"], user = 1000 } } }
 		earlier_versions = { v1 = { digest = "DIGEST" }, v2 = { digest = "DIGEST", command = [], args = ["old"], user = 7 } }
 		`
