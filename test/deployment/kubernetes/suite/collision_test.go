@@ -3,6 +3,7 @@
 package suite_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/gruntwork-io/terratest/modules/terraform"
@@ -29,7 +30,11 @@ func (s *site) collisionIsRefused(t *testing.T) {
 	require.Error(t, err, "the apply of a second installation to the same database")
 	migrations := s.pods(t, second.namespace, "app.kubernetes.io/component=migration")
 	require.NotEmpty(t, migrations, "the apply failed before the migration:\n%s", said)
-	require.Contains(t, s.log(t, migrations[0]), `belongs to the installation "`+s.namespace+"/"+s.namespace+`"`)
+	var logs strings.Builder
+	for _, migration := range migrations {
+		logs.WriteString(s.log(t, migration))
+	}
+	require.Contains(t, logs.String(), `belongs to the installation "`+s.namespace+"/"+s.namespace+`"`)
 	require.Empty(t, s.pods(t, second.namespace, "app.kubernetes.io/component=worker"))
 
 	for _, login := range []string{"owner", "worker", "api", "reader"} {
