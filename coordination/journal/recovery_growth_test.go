@@ -58,6 +58,17 @@ func TestStepReports_DoNotSearchThePreviousReportForEachStep(t *testing.T) {
 		where blocker is not distinct from case when pausing then workflow_id end`), "only a pausing step keeps its blocker")
 }
 
+func TestFailingWorkflows_DoesNotSearchAllReportsForEachWorkflow(t *testing.T) {
+	t.Parallel()
+	c := newCrowd(t, fixture.Copy(t))
+	conn, executor, ids := c.claims(t, 2000)
+	blocksRead(t, conn, noteSlowSteps, executor, retryingSteps(ids))
+	const retrying = `select sum(retrying) from workflow_coordination.failing_workflows()`
+
+	require.Equal(t, len(ids), one[int](t, conn, retrying))
+	require.Less(t, blocksRead(t, conn, retrying), 20*len(ids))
+}
+
 func BenchmarkStepReport(b *testing.B) {
 	for _, count := range []int{500, 5000} {
 		b.Run(strconv.Itoa(count), func(b *testing.B) {

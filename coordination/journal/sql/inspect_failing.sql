@@ -115,8 +115,12 @@ language sql stable set search_path = pg_catalog, pg_temp as $$
                       coalesce(s.error, (
                           select a.error from workflow_coordination.wait a where a.workflow_id = p_workflow)),
                       s.since, s.noted_at, s.next_at
-                 from workflow_coordination.slow_step s
-                where s.workflow_id = p_workflow and w.status = 'PENDING'
+                 from (select * from workflow_coordination.slow_step where workflow_id = p_workflow and fault <> ''
+                       union all -- these have no index, and matter only if there is a wait to override
+                       select * from workflow_coordination.slow_step where workflow_id = p_workflow and fault = ''
+                          and (select a.kind = 'time' from workflow_coordination.wait a
+                                where a.workflow_id = p_workflow)) s
+                where w.status = 'PENDING'
                   and s.executor_id::text = w.executor_id and s.noted_at >= to_timestamp(w.claimed_ms / 1000.0)
                order by noted_at desc, fault desc limit 1) r
      where w.status in ('DELAYED', 'ENQUEUED', 'PENDING') and r.fault is distinct from ''
