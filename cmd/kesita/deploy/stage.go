@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,6 +29,8 @@ func (releaseStageCommand) Help() string {
 		"Images of other names stay in that file. It applies nothing. See docs/release.md."
 }
 
+var azureModule = regexp.MustCompile(`/(infra/workers|modules/worker_service)\b`)
+
 // Run implements kong's command.
 func (c releaseStageCommand) Run(ctx context.Context, s *operator.Session) error {
 	if err := requireRoot("--to", c.To); err != nil {
@@ -43,7 +46,11 @@ func (c releaseStageCommand) Run(ctx context.Context, s *operator.Session) error
 		return operator.Refused(err)
 	}
 	step(s, "read %s", pushed.At)
-	found, err := pushed.Inspect(oci.Start{Command: c.Command, Args: c.Arg})
+	given := oci.Start{Command: c.Command, Args: c.Arg}
+	if slices.ContainsFunc(expressions(c.To, "module", "", "source"), azureModule.MatchString) {
+		given.User = oci.OwnUser
+	}
+	found, err := pushed.Inspect(given)
 	if err != nil {
 		return operator.Refused(fmt.Errorf("%s cannot be deployed: %w", c.Image, err))
 	}

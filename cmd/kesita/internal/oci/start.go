@@ -30,6 +30,9 @@ type Inspection struct {
 	Warnings      []string
 }
 
+// OwnUser is the User to give to Inspect for a platform that runs an image as its own user, even if that is root.
+const OwnUser = -1
+
 // Inspect finds out how the image starts, or why it cannot. A given Command replaces the image's ENTRYPOINT and CMD, and given Args
 // replace the worker's arguments.
 func (i Image) Inspect(given Start) (found Inspection, err error) {
@@ -70,9 +73,11 @@ func (c *container) start(given Start) (start Start, err error) {
 	if len(given.Args) > 0 {
 		start.Args = given.Args
 	}
-	user, replaces, err := c.user()
-	if err != nil {
-		return start, err
+	user, replaces := OwnUser, false
+	if given.User != OwnUser {
+		if user, replaces, err = c.user(); err != nil {
+			return start, err
+		}
 	}
 	if replaces {
 		start.User = user
@@ -206,7 +211,7 @@ func (c *container) checkRuns(program file, user int) error {
 // checkAccess refuses a program that a user cannot run, or a folder that the user cannot enter. It assumes that the user is in
 // every group, because the platform decides that.
 func (c *container) checkAccess(name string, user int) error {
-	for ; name != "/"; name = path.Dir(name) {
+	for ; name != "/" && user != OwnUser; name = path.Dir(name) {
 		if entry, found := c.files.resolve(name); found && entry.Mode&0o011 == 0 && (entry.Uid != user || entry.Mode&0o100 == 0) {
 			return fmt.Errorf("it runs as user %d, who may not use %s (owner %d, mode %o); change that mode, or use a folder such as /app",
 				user, name, entry.Uid, entry.Mode&0o777)

@@ -69,6 +69,7 @@ func TestInspect_FindsTheProgramTheArgumentsAndTheUser(t *testing.T) {
 		{v1.Config{Cmd: w("sh -e /forward.sh -c shop.yml"), User: "7"}, oci.Start{}, "/usr/bin/sh -e /forward.sh", "-c shop.yml", 0},
 		{v1.Config{Entrypoint: w("/app/shop"), Cmd: w("shop"), User: "7"}, oci.Start{}, "/app/shop", "shop", 0},
 		{v1.Config{Cmd: w("gosu shop shop serve"), User: "7"}, oci.Start{}, "/usr/bin/gosu shop shop", "serve", 0},
+		{v1.Config{Cmd: w("/app/shop"), WorkingDir: "/root"}, oci.Start{User: oci.OwnUser}, "/app/shop", "", 0},
 		{v1.Config{Cmd: w("/app/shop help"), User: "7"}, oci.Start{Args: w("work")}, "/app/shop", "work", 0},
 		{v1.Config{Cmd: w("/serve.sh"), User: "7"}, oci.Start{Command: w("/app/shop"), Args: w("serve")}, "/app/shop", "serve", 0},
 	} {
