@@ -2,7 +2,7 @@ terraform {
   required_version = ">= 1.11"
 
   required_providers {
-    kubernetes = { source = "hashicorp/kubernetes", version = "~> 3.1.0" } # the release that Kesita is tested with
+    kubernetes = { source = "hashicorp/kubernetes", version = "~> 3.1, != 3.2.0, < 3.3" } # Kesita has not run with 3.3, which rewrote namespaces
   }
 
   # The state is a Secret in a namespace that exists already. Any other backend works too.
