@@ -7,7 +7,12 @@ import (
 )
 
 // Version and Revision are what the linker has set in package worker/app, if the program links that.
-var Version, Revision string //nolint:gochecknoglobals // constant once main begins
+//
+//nolint:gochecknoglobals // constant once main begins
+var (
+	Version  string
+	Revision string
+)
 
 // Read returns the release and the commit. The linker's values take precedence over those that Go records.
 func Read() (version, revision string) {
