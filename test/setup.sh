@@ -24,12 +24,11 @@ fi
 # The cluster of `make kubernetes` runs only on Linux.
 if [ "${1:-}" != ci ] && [ "$(uname -s)" = Linux ]; then
 	needed+=$'\ncontainerd containerd\nrunc runc\nip iproute2\niptables iptables\nnsenter util-linux'
+	needed+=$'\ndockerd docker.io' # make guide starts an engine in the cluster's network
 fi
 if [ -z "${1:-}" ]; then
 	# A C compiler turns cgo on, after which Go compiles nearly everything again. Only the race detector and the model checker need one.
 	needed+=$'\ngcc gcc libc6-dev\ndocker-compose docker-compose\nnode nodejs\nnpm npm\nspin spin'
-	# A machine may have Docker's client and no engine.
-	docker info >/dev/null 2>&1 || needed+=$'\ndockerd docker.io iptables'
 fi
 
 missing=()

@@ -12,10 +12,8 @@ const guidePackage = "./test/deployment/kubernetes/guide"
 
 // followGuide runs the guide's test in the shell of a furnished cluster.
 func (r *run) followGuide(ctx context.Context, shell string) error {
-	// The cluster's network leads nowhere else, so the examples' modules and their Go release are downloaded first.
 	say("downloading what the examples need, and compiling the test")
-	prepare := exec.CommandContext(ctx, "sh", "-ec", `for example in shop invoices; do GOTOOLCHAIN=auto go -C examples/$example mod tidy -diff; done
-		go test -c -vet=off -o "$0" "$1"`, r.folder, guidePackage)
+	prepare := exec.CommandContext(ctx, "sh", "-ec", `sh "$1/download.sh" "$0"; go test -c -vet=off -o "$0" "$1"`, r.folder, guidePackage)
 	if said, err := prepare.CombinedOutput(); err != nil {
 		return fmt.Errorf("prepare the guide's test: %w: %s", err, said)
 	}

@@ -6,6 +6,7 @@ package guide_test
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"net/url"
 	"os"
@@ -31,6 +32,8 @@ func TestGuide(t *testing.T) {
 		t.Parallel()
 		p := startPrometheus(t)
 		m := newTeam(t, example, slices.Concat(environ, []string{"PROMETHEUS=" + p.url, "PROMETHEUS_FOLDER=" + p.folder}))
+		// Each team has its own administrator, whose password it can change. As on a managed server, that is no superuser.
+		administer(t, "create role %s_admin login createrole createdb password '%s'", example, os.Getenv("DATABASE_PASSWORD"))
 		m.passwords = []string{fmt.Sprintf(`TF_VAR_secrets={"administrator": %q, "%s/%s": %q}`, os.Getenv("DATABASE_PASSWORD"), example, secret, partner.url)}
 		return m, p
 	}
@@ -43,37 +46,54 @@ func TestGuide(t *testing.T) {
 	})
 	t.Run("Adopted", func(t *testing.T) {
 		m, p := begin(t, "shop", "PARTNER_URL")
+		m.startDocker(t)
 		m.reachProduction(t, "adopted", p)
 		s := &shop{team: m, partner: partner, database: connect(t, "shop_production"), first: m.requireReleaseRuns(t)}
 		parts.Run(t, s, []parts.Step[*shop]{
 			{Name: "TheWorkflowReleasesANewMigration", Run: (*shop).secondRelease},
+			{Name: "AnUrgentFixWhoseMigrationFailsStopsWithItsReason", Run: (*shop).failingMigration},
 			{Name: "ABrokenReleaseFailsItsApplyAndIsNotPromoted", Run: (*shop).brokenRelease},
 			{Name: "ARollbackRestoresTheFirstImage", Run: (*shop).rollBack},
 		})
 	})
 }
 
-// reachProduction follows the guide's steps, with the blocks that have the label kind.
+// reachProduction follows the guide's steps, with the blocks that have the label kind. It then changes the administrator's password,
+// so every later apply has an outdated one.
 func (m *team) reachProduction(t *testing.T, kind string, p *prometheus) {
 	count := 0
 	follow := func(heading string, environ ...string) {
 		commands := section(t, heading, kind)
 		count += len(commands)
+		for i := range commands {
+			commands[i] = strings.Replace(commands[i], "kesita init", "kesita init --administrator "+m.name+"_admin", 1)
+		}
 		m.follow(t, commands, environ...)
 	}
 	follow("1. Write the deployment")
 	require.Contains(t, actions.Read(t, m.folder, "deploy/production/main.tf"), "git::https://"+kesita)
+	_, ingress, _ := strings.Cut(textUnder(t, "5. Send your traffic there"), "```hcl\n")
+	ingress, _, _ = strings.Cut(ingress, "```")
+	actions.Write(t, ingress, m.folder, "deploy/production/ingress.tf")
 	m.commit(t)
+	require.NotContains(t, actions.Read(t, m.folder, "go.mod"), "terratest")
+	most := 12
+	if kind == "adopted" {
+		m.compile(t)
+		most += 2 // the team's own docker build and docker push
+	}
 	follow("2. Deploy staging", m.passwords...)
 	p.reload(t, m.name+"-staging")
 	follow("3. Verify staging")
 	follow("4. Promote to production", m.passwords...)
 	p.reload(t, m.name+"-production")
 	m.commit(t)
-	require.LessOrEqual(t, count, 12, "commands until production runs")
+	require.LessOrEqual(t, count, most, "commands until production runs")
 
 	m.requireReleaseRuns(t)
-	m.kubectl(t, "exec deployment/"+m.name+"-console -- "+m.name+" doctor")
+	m.kubectl(t, "get service "+m.kubectl(t, "get ingress api -o 'jsonpath={..service.name}'"))
+	prompt := m.run(t, "terraform -chdir=deploy/production output -raw access")
+	require.Contains(t, m.run(t, prompt+" <<<'kesita doctor && kesita version'"), "revision")
 	require.Equal(t, m.run(t, "git rev-parse HEAD~"), m.run(t, "jq -r .revision .release/report.json"))
 	stored := m.run(t, "terraform -chdir=deploy/production state pull; terraform -chdir=deploy/production show -json plan; git log --patch")
 	secrets := strings.Fields(m.kubectl(t, `get secrets -o json | jq -r '.items[].data[] | ., @base64d'`))
@@ -82,6 +102,7 @@ func (m *team) reachProduction(t *testing.T, kind string, p *prometheus) {
 
 	require.Contains(t, m.run(t, promote), "No changes", "a repeated promotion")
 	require.Empty(t, m.run(t, "git status --porcelain"))
+	administer(t, "alter role %s_admin password '%s'", m.name, rand.Text())
 }
 
 const promote = `go tool kesita release promote --registry "$REGISTRY" --key "$KEY"`
@@ -116,8 +137,7 @@ func init() {
 func (m *team) undoRollout(t *testing.T) {
 	actions.Write(t, crashingWorker, m.folder, "crash.go")
 	m.commit(t)
-	commands := section(t, "Deploy a new release")
-	build, apply := commands[:1], commands[1]
+	build, apply := newRelease(t, "service")
 	m.follow(t, build)
 	said, err := m.try(t, apply+` 2>&1 | while read -r line; do
 		echo "$line"
@@ -146,6 +166,11 @@ func connect(t *testing.T, database string) *pgx.Conn {
 	return conn
 }
 
+func administer(t *testing.T, format string, values ...any) {
+	_, err := connect(t, "postgres").Exec(t.Context(), fmt.Sprintf(format, values...))
+	require.NoError(t, err)
+}
+
 func (s *shop) holds(t *testing.T, query string) (answer bool) {
 	require.NoError(t, s.database.QueryRow(t.Context(), query).Scan(&answer))
 	return answer
@@ -153,19 +178,20 @@ func (s *shop) holds(t *testing.T, query string) (answer bool) {
 
 // The workflow's jobs start from fresh clones, and have none of the passwords.
 func (s *shop) secondRelease(t *testing.T) {
-	actions.Write(t, "-- +goose Up\nalter table public.shipment add column carrier text;\n", s.folder, "migrations/00002_carrier.sql")
+	actions.Write(t, "alter table public.shipment add column carrier text;\n", s.folder, "migrations/2_carrier.up.sql")
 	actions.Write(t, "insert into public.shipment (order_id, carrier) values ($1, 'post') on conflict do nothing\n", s.folder, "ship.sql")
 	s.commit(t)
+	s.compile(t)
 	github := actions.Open(t, s.folder, s.environ)
 	for _, environment := range []string{"staging", "promotion", "production"} {
 		github.Secrets[environment] = map[string]string{"KUBECONFIG_FILE": s.run(t, "kubectl config view --flatten"), "DOCKER_CONFIG_FILE": "{}"}
 	}
 	github.Secrets["promotion"]["KESITA_SIGNING_KEY"] = s.run(t, `cat "$KEY"`)
-	github.Values["vars.KESITA_TRUSTED_KEYS"] = s.run(t, `openssl pkey -in "$KEY" -pubout`)
+	github.Run(t, "kesita/build", "main")
 	github.Run(t, "kesita/staging", "main")
 	github.Run(t, "kesita/promotion", "main")
 	require.Equal(t, s.first, s.requireReleaseRuns(t), "a promotion applies nothing")
-	s.released = s.run(t, "git merge --quiet --ff-only release && git rev-parse HEAD")
+	s.released = s.run(t, "git merge --quiet --ff-only kesita-release && git rev-parse HEAD")
 
 	s.underTraffic(t, func() { github.Run(t, "kesita/production", "main") })
 	require.NotEqual(t, s.first, s.requireReleaseRuns(t))
@@ -179,9 +205,10 @@ func (s *shop) brokenRelease(t *testing.T) {
 	old := s.run(t, workers)
 	require.Len(t, strings.Fields(old), 2)
 	s.run(t, `sed -i 's/":3000"/"no-port"/' main.go`)
+	s.run(t, `sed -i '/^module /a start_seconds = 100' deploy/staging/main.tf`) // the default would take five minutes twice
 	s.commit(t)
-	commands := section(t, "Deploy a new release")
-	build, apply := commands[:1], commands[1]
+	s.compile(t)
+	build, apply := newRelease(t, "adopted")
 	s.follow(t, build)
 	for _, turn := range []string{"first", "second"} {
 		began := time.Now()
@@ -200,8 +227,28 @@ func (s *shop) brokenRelease(t *testing.T) {
 	require.Empty(t, s.run(t, "git status --porcelain"))
 }
 
+// The program stays the same, because the migration is only a file. Its failure leaves golang-migrate's table dirty.
+func (s *shop) failingMigration(t *testing.T) {
+	const workers = "get pods -l app.kubernetes.io/component=worker -o name"
+	old := s.kubectl(t, workers)
+	actions.Write(t, "alter table public.parcel add column weight integer;\n", s.folder, "migrations/3_weight.up.sql")
+	s.commit(t)
+	s.run(t, `docker build --tag "$IMAGE" . && docker push "$IMAGE"`)
+	commands := section(t, "An urgent fix")
+	apply := len(commands) - 1
+	s.follow(t, commands[:apply])
+	for _, reason := range []string{`relation "public.parcel" does not exist`, "Dirty database version 3"} {
+		said, err := s.try(t, commands[apply])
+		require.Error(t, err, said)
+		require.Contains(t, strings.Join(strings.Fields(said), " "), reason) // Terraform wraps its errors
+	}
+	require.Equal(t, old, s.kubectl(t, workers))
+	s.run(t, "git restore deploy/production && git revert --no-edit HEAD")
+}
+
 func (s *shop) rollBack(t *testing.T) {
 	s.underTraffic(t, func() { s.follow(t, section(t, "Roll back"), "COMMIT="+s.released) })
 	require.Equal(t, s.first, s.requireReleaseRuns(t))
-	require.True(t, s.holds(t, `select max(version_id) = 2 from goose_db_version`), "the database keeps the newer schema")
+	require.True(t, s.holds(t, `select exists (select from shipment where carrier is not null)`), "the database keeps the newer schema")
+	require.True(t, s.holds(t, `select version = 3 and dirty from schema_migrations`), "the first image's migration would have failed")
 }

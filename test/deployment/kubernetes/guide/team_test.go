@@ -56,17 +56,29 @@ func (m *team) commit(t *testing.T) {
 	m.run(t, "git add --all && git commit --quiet --message change")
 }
 
-// section returns the commands under a heading of the guide, from the blocks that have no label or one of these.
-func section(t *testing.T, heading string, labels ...string) (commands []string) {
+func textUnder(t *testing.T, heading string) string {
 	_, text, _ := strings.Cut(actions.Read(t, checkout, "docs/kubernetes.md"), "# "+heading+"\n")
 	text, _, _ = strings.Cut(text, "\n##")
-	for _, block := range regexp.MustCompile("(?s)```sh ?(\\w*)\n(.*?)\n```").FindAllStringSubmatch(text, -1) {
+	return text
+}
+
+// section returns the commands under a heading of the guide, from the blocks that have no label or one of these.
+func section(t *testing.T, heading string, labels ...string) (commands []string) {
+	for _, block := range regexp.MustCompile("(?s)```sh ?(\\w*)\n(.*?)\n```").FindAllStringSubmatch(textUnder(t, heading), -1) {
 		if block[1] == "" || slices.Contains(labels, block[1]) {
 			commands = append(commands, strings.Split(strings.ReplaceAll(block[2], "\\\n", ""), "\n")...)
 		}
 	}
 	require.NotEmpty(t, commands, heading)
 	return commands
+}
+
+// newRelease returns the commands of the guide that precede staging's apply, and that apply.
+func newRelease(t *testing.T, label string) (build []string, apply string) {
+	commands := section(t, "Deploy a new release", label)
+	at := slices.IndexFunc(commands, func(command string) bool { return strings.HasSuffix(command, " apply") })
+	require.Positive(t, at)
+	return commands[:at], commands[at]
 }
 
 // copyTracked copies a folder of the checkout, with its uncommitted changes, and makes the copy a git repository.
@@ -94,12 +106,19 @@ func publishKesita(t *testing.T) []string {
 }
 
 // newTeam starts with an example's application alone: without its deployments, its Dockerfile and its link to the checkout.
+// The shop becomes an application that kesita release build could not serve.
 func newTeam(t *testing.T, example string, environ []string) *team {
 	m := &team{name: example, folder: t.TempDir(), environ: slices.Concat(environ, []string{
 		"PROGRAM=" + example, "KEY=" + filepath.Join(t.TempDir(), "key.pem"), "TF_CLI_ARGS_apply=-auto-approve -no-color", "CHECKPOINT_DISABLE=1",
 	})}
 	m.copyTracked(t, "examples/"+example)
-	m.run(t, "rm -r deploy .github terraform Dockerfile; go mod edit -dropreplace "+kesita+" -droprequire "+kesita+" -droptool "+kesita+"/worker/operator/kesita")
+	m.run(t, "rm -rf deploy .github terraform Dockerfile")
+	if example == "shop" {
+		script, err := filepath.Abs("testdata/convert-shop.sh")
+		require.NoError(t, err)
+		m.run(t, `sh "$SCRIPT"`, "SCRIPT="+script)
+	}
+	m.run(t, "go mod edit -dropreplace "+kesita+" -droprequire "+kesita+" -droptool "+kesita+"/worker/operator/kesita")
 	actions.Write(t, "package main\n\nfunc main() {}\n", m.folder, "cmd/seed/main.go") // a program that is not deployed
 	m.commit(t)
 	return m
