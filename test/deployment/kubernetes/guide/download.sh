@@ -3,8 +3,9 @@
 set -eu
 export GOTOOLCHAIN=auto
 checkout=$PWD
-git ls-files 'examples/*/go.mod' | while read -r file; do
-	go -C "$(dirname "$file")" mod tidy -diff
+for module in examples/invoices examples/shop/deploy/staging; do
+	cp "$module/go.mod" "$1/copy.mod"
+	go -C "$module" mod tidy -modfile "$1/copy.mod"
 done
 cp -R examples/shop "$1/shop"
 cd "$1/shop"
