@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/kesita/platform/cmd/kesita/release"
+	"github.com/kesita/platform/internal/tfprogram"
 	"github.com/kesita/platform/worker/operator"
 )
 
@@ -37,7 +38,7 @@ func (c releasePromoteCommand) readNamespace(ctx context.Context) (namespace rel
 	if err := requireRoot("--staging", c.Staging); err != nil {
 		return namespace, err
 	}
-	terraform, err := initRoot(ctx, terraformFor(c.Staging, c.Production), c.Staging)
+	terraform, err := initRoot(ctx, tfprogram.For(c.Staging, c.Production), c.Staging)
 	if err != nil {
 		return namespace, err
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kesita/platform/cmd/kesita/release"
 	"github.com/kesita/platform/cmd/kesita/signature"
+	"github.com/kesita/platform/internal/tfprogram"
 	"github.com/kesita/platform/worker/operator"
 )
 
@@ -88,7 +89,7 @@ func (c releasePromoteCommand) finish(s *operator.Session, done promotion, keys 
 	if err := s.Print(done); err != nil || done.Plan == "" {
 		return err
 	}
-	step(s, "read the plan, and apply it with: %s -chdir=%s apply %s", terraformFor(c.Production, c.Staging), c.Production, planFile)
+	step(s, "read the plan, and apply it with: %s -chdir=%s apply %s", tfprogram.For(c.Production, c.Staging), c.Production, planFile)
 	return nil
 }
 
@@ -111,7 +112,7 @@ func (c releasePromoteCommand) plan(ctx context.Context, s *operator.Session, tr
 	unchecked, asJSON := filepath.Join(temporary, planFile), filepath.Join(temporary, "plan.json")
 
 	step(s, "plan %s; if its state is locked, this waits for up to %s", c.Production, lockTimeout)
-	text, document, err := planRoot(ctx, terraformFor(c.Production, c.Staging), c.Production, unchecked, s.Stderr)
+	text, document, err := planRoot(ctx, tfprogram.For(c.Production, c.Staging), c.Production, unchecked, s.Stderr)
 	if err != nil {
 		return done, err
 	}

@@ -18,25 +18,6 @@ import (
 // lockTimeout lets a plan wait for the apply of an earlier release.
 const lockTimeout = "30m"
 
-// terraformFor returns "tofu" if OpenTofu has initialised the first of the roots that has a lock file, or is all that is installed.
-// Otherwise it returns "terraform".
-func terraformFor(roots ...string) string {
-	if _, err := exec.LookPath("tofu"); err != nil {
-		return "terraform"
-	}
-	if _, err := exec.LookPath("terraform"); err != nil {
-		return "tofu"
-	}
-	for _, root := range roots {
-		if lock, err := os.ReadFile(filepath.Join(root, ".terraform.lock.hcl")); bytes.Contains(lock, []byte("opentofu")) {
-			return "tofu"
-		} else if err == nil {
-			break
-		}
-	}
-	return "terraform"
-}
-
 // initRoot runs terraform init in a root, whose backend may be configured in backend.hcl.
 func initRoot(ctx context.Context, program, folder string) (*tfexec.Terraform, error) {
 	if os.Getenv("TF_WORKSPACE") != "" { // terraform-exec drops it, and would plan another workspace

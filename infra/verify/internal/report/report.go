@@ -39,11 +39,18 @@ func Begin(t *testing.T, file string) string {
 // that has opened a file of its module whose modification time is recent, or in the future.
 func preventCaching(t *testing.T, module string) {
 	marker := filepath.Join(module, folder, "no-test-cache")
-	require.NoError(t, os.MkdirAll(filepath.Dir(marker), 0o755))
-	// A test with its own go.mod has its own such folder, which must not make the checkout dirty.
-	require.NoError(t, os.WriteFile(filepath.Join(module, folder, ".gitignore"), []byte("*\n"), 0o644))
+	makeFolderOf(t, marker)
 	require.NoError(t, os.WriteFile(marker, nil, 0o644))
 	require.NoError(t, os.Chtimes(marker, time.Time{}, time.Now().AddDate(0, 0, 1)))
+}
+
+// makeFolderOf creates the folder of a file, and hides it from git if it is Kesita's own.
+func makeFolderOf(t *testing.T, file string) {
+	parent := filepath.Dir(file)
+	require.NoError(t, os.MkdirAll(parent, 0o755))
+	if filepath.Base(parent) == folder && !has(parent, ".gitignore") {
+		require.NoError(t, os.WriteFile(filepath.Join(parent, ".gitignore"), []byte("*\n"), 0o644))
+	}
 }
 
 // moduleOf returns the root of the Go module that a folder is in, or "".
@@ -109,6 +116,6 @@ func Finish(t *testing.T, file string, seen release.Evidence) {
 func Write(t *testing.T, file string, seen release.Evidence) {
 	text, err := json.MarshalIndent(seen, "", "  ")
 	require.NoError(t, err)
-	require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
+	makeFolderOf(t, file)
 	require.NoError(t, os.WriteFile(file, text, 0o644))
 }

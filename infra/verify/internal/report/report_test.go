@@ -68,7 +68,7 @@ func TestRevision_IsTheApplicationsWhenTheTestHasItsOwnModule(t *testing.T) {
 	commit := shell(t, "mkdir -p deploy/staging; touch go.mod main.go deploy/staging/go.mod; "+
 		"git init -q -b main; git add .; git -c user.name=a -c user.email=a@example.com commit -qm first; git rev-parse HEAD")
 	t.Chdir("deploy/staging")
-	report.Begin(t, "../../.release/report.json")
+	report.Write(t, report.Begin(t, "../../.release/report.json"), release.Evidence{})
 	require.Empty(t, shell(t, "git status --porcelain"))
 	require.Equal(t, commit, report.Revision(t, "."))
 	shell(t, "echo x >../../main.go")

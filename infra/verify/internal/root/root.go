@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kesita/platform/cmd/kesita/release"
+	"github.com/kesita/platform/internal/tfprogram"
 )
 
 // FoundationFile holds the variable foundation of a root that does not write it in HCL.
@@ -39,6 +40,7 @@ func WithDefaults(given *terraform.Options) *terraform.Options {
 	options := *given
 	options.NoColor, options.Lock = true, true
 	options.Logger = cmp.Or(options.Logger, logger.Discard)
+	options.TerraformBinary = cmp.Or(options.TerraformBinary, tfprogram.For(options.TerraformDir))
 	options.EnvVars = map[string]string{}
 	maps.Copy(options.EnvVars, given.EnvVars)
 	if _, err := os.Stat(filepath.Join(options.TerraformDir, "backend.hcl")); err == nil && len(options.BackendConfig)+len(options.ExtraArgs.Init) == 0 {

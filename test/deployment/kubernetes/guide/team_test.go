@@ -101,7 +101,7 @@ func publishKesita(t *testing.T) []string {
 	return append(publisher.environ,
 		"GOPROXY=file://"+publisher.run(t, "go env GOMODCACHE")+"/cache/download", "GOMODCACHE="+t.TempDir(), "GONOPROXY="+kesita, "GOSUMDB=off",
 		// With the settings of an image's build, the tool and the staging test reuse its compiled packages.
-		"GOFLAGS=-modcacherw -trimpath", "CGO_ENABLED=0", "GOTOOLCHAIN=auto", "GOWORK=off",
+		"GOFLAGS=-modcacherw -trimpath", "CGO_ENABLED=0", "GOTOOLCHAIN="+publisher.run(t, "go mod edit -json examples/shop/go.mod | jq -r .Toolchain"), "GOWORK=off",
 	)
 }
 
