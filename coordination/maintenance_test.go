@@ -76,7 +76,7 @@ func (b *bank) open(t *testing.T, pace timing.Timing) *plainApp {
 	t.Helper()
 	c := sdkConfig(b.d)
 	c.DatabaseURL = b.url
-	a := openPlain(t, c, coordination.WithTiming(pace), coordination.WithQueues(coordination.Queue{Name: "transfers", Concurrency: 20}))
+	a := openPlain(t, c, coordination.WithTiming(pace), coordination.WithQueues(coordination.Queue{Name: "transfers", Concurrency: 30}))
 	t.Cleanup(func() { _ = dbos.Shutdown(a.sdk, time.Second) }) // before its pool is closed, which waits for the steps
 	run := func(id string, step func(name string, do func(context.Context) error) error) (string, error) {
 		_, script, _ := strings.Cut(id, " ")

@@ -43,6 +43,14 @@ func TestFailOver_RepeatsTheStepOfATransactionOnlyIfThatHasWritten(t *testing.T)
 		_, err := tx.Exec(ctx, `commit`)
 		return errors.Join(err, hidden(ctx, tx, id))
 	}
+	inSavepoint := func(ctx context.Context, tx pgx.Tx, id string) error {
+		return pgx.BeginFunc(ctx, tx, func(inner pgx.Tx) error { return hidden(ctx, inner, id) })
+	}
+	inBatch := func(ctx context.Context, tx pgx.Tx, id string) error {
+		var batch pgx.Batch
+		batch.Queue(disguised, id)
+		return tx.SendBatch(ctx, &batch).Close()
+	}
 	withDatabaseSQL := func(sql string) part {
 		return func(ctx context.Context, a *plainApp, id string) error {
 			db := stdlib.OpenDBFromPool(a.pool)
@@ -65,6 +73,8 @@ func TestFailOver_RepeatsTheStepOfATransactionOnlyIfThatHasWritten(t *testing.T)
 		"hidden, database/sql":  {withDatabaseSQL(disguised), 1},
 		"hidden, after commit":  {transact(pgx.Tx.Rollback, afterCommit), 1},
 		"hidden, then a read":   {inTurn(transact(pgx.Tx.Commit, hidden), transact(pgx.Tx.Commit, read)), 1},
+		"hidden, in a batch":    {transact(pgx.Tx.Commit, inBatch), 1},
+		"hidden, savepoint":     {transact(pgx.Tx.Commit, inSavepoint), 1},
 		"untraced":              {transact(pgx.Tx.Commit, untraced), 1},
 		"untraced, rolled back": {transact(pgx.Tx.Rollback, untraced), 1},
 	}
