@@ -77,3 +77,23 @@ func TestAlerts_ALongTryDoesNotCountAsRetrying(t *testing.T) {
 		require.Equal(t, "SUCCESS", endOf(t, o, id), id)
 	}
 }
+
+func TestAlerts_AStepWhoseLongTriesKeepFailingCountsAsRetrying(t *testing.T) {
+	t.Parallel()
+	b, pace := newBank(t, true), pace()
+	hangTwice := func(_ context.Context, a *plainApp, id string) error {
+		if a.runs(id+" debit") > 2 {
+			return nil
+		}
+		<-time.After(pace.LongTry() + time.Second)
+		return workflow.Transient(errors.New("no answer"))
+	}
+	b.scripts = map[string]transfer{"call": {inTurn(hangTwice, b.await("end")), inTurn()}}
+	b.options = []dbos.StepOption{dbos.WithStepMaxRetries(2)}
+	a, o := b.open(t, pace), harness.Watch(t, b.d)
+	ids := b.submit(t, a, "call")
+	awaitRuns(t, "at end", len(ids), a)
+
+	o.Await(t, "2", `select count(*) from workflow_coordination.retrying_steps($1) where noted_at > $2`, ids, time.Now().Add(pace.LongTry()+time.Second))
+	close(b.gate("end"))
+}

@@ -196,7 +196,7 @@ func (r *Runtime) startServices(ctx context.Context, watch monitor.Config, more 
 func (r *Runtime) slowSteps(atLeast time.Duration) []journal.StepReport {
 	steps := r.host.Steps(atLeast)
 	for id, retry := range r.progress.Retries() {
-		if age, pause := time.Since(retry.Began), time.Until(retry.Next); age >= atLeast && -pause < r.config.Timing.LongTry() {
+		if age, pause := time.Since(retry.Began), time.Until(retry.Next); age >= atLeast && -pause < retry.Longest+r.config.Timing.LongTry() {
 			report := journal.StepReport{
 				WorkflowID: id, Step: errortext.Storable(retry.Step), AgeMS: age.Milliseconds(), Try: retry.Try, Pausing: pause > 0,
 				Fault: errortext.Withheld, Error: errortext.Storable(retry.Error), NextMS: pause.Milliseconds(),

@@ -309,7 +309,8 @@ func (t Timing) Blind() time.Duration {
 }
 
 // LongTry is how long a step's new try must run before its workflow no longer counts as retrying. It is less than
-// Summary, so that one failure is not found by two checks in a row. Production: 45 s.
+// Summary, so that one failure is not found by two checks in a row. After several failures, it is added to the time
+// that a try took to fail. Production: 45 s.
 func (t Timing) LongTry() time.Duration {
 	return t.Summary * 3 / 4
 }

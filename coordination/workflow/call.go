@@ -46,6 +46,8 @@ type calls struct {
 	errorText string
 	nextTry   time.Time
 	tryBegan  time.Time
+	// usual is how long a try of this step takes to fail, or 0 if that is not known.
+	usual time.Duration
 }
 
 type openCall struct {
@@ -128,11 +130,11 @@ func (c *calls) askedPause() time.Duration {
 }
 
 // begin starts a new try, and forgets the last request of the previous one.
-func (c *calls) begin() {
+func (c *calls) begin(usual time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.host, c.status, c.pausing, c.notBefore = "", 0, false, time.Time{}
-	c.askedToWait, c.tryBegan = false, time.Now()
+	c.askedToWait, c.tryBegan, c.usual = false, time.Now(), usual
 	c.tries++
 }
 

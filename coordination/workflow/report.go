@@ -56,7 +56,7 @@ func (s *step) report(age time.Duration) journal.StepReport {
 		WorkflowID: s.workflowID, Step: s.name, AgeMS: age.Milliseconds(), Try: max(c.tries, 1), Pausing: c.pausing, Fault: c.fault,
 		Sessions: slices.Collect(maps.Keys(c.sessions)), Error: c.errorText, NextMS: max(time.Until(c.nextTry), 0).Milliseconds(),
 	}
-	if !c.pausing && !c.tryBegan.IsZero() && time.Since(c.tryBegan) >= s.host.config.Timing.LongTry() {
+	if !c.pausing && !c.tryBegan.IsZero() && time.Since(c.tryBegan) >= c.usual+s.host.config.Timing.LongTry() {
 		r.Fault, r.Error = "", ""
 	}
 	for open := range c.open {
@@ -65,6 +65,15 @@ func (s *step) report(age time.Duration) journal.StepReport {
 		}
 	}
 	return r
+}
+
+// usualFailure estimates how long a try takes to fail, from what outlives a run. One failure is no pattern, and
+// those of an outage are not counted.
+func (s *step) usualFailure() time.Duration {
+	if s.tried.Counted < 2 {
+		return 0
+	}
+	return time.Since(s.began) / time.Duration(s.tried.Counted)
 }
 
 // failed records that a try has failed and that another will follow.

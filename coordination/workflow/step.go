@@ -230,7 +230,7 @@ func execute[R any](ctx context.Context, s *step, fn func(context.Context) (R, e
 		if last != nil && r.claimLost(limited) {
 			return none, errTaken
 		}
-		s.calls.begin()
+		s.calls.begin(s.usualFailure())
 		tried := time.Now()
 		out, err := call(ctx, limited, s, fn)
 		if errors.Is(err, errPanicked) {

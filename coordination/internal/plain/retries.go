@@ -13,6 +13,8 @@ import (
 type Retry struct {
 	undocumented.Retry
 	Began time.Time
+	// Longest is the duration of the longest failed try other than the first.
+	Longest time.Duration
 }
 
 // NoteRetry remembers the retry that a record of the SDK's logger announces, and ignores any other
@@ -29,6 +31,8 @@ func (p *Progress) NoteRetry(record slog.Record) {
 		if step.retry == nil {
 			step.retry = &Retry{Began: step.began}
 			p.byWorkflow[id.workflowID].open[id.number] = step
+		} else {
+			step.retry.Longest = max(step.retry.Longest, record.Time.Sub(step.retry.Next))
 		}
 		step.retry.Retry = retry
 	}
