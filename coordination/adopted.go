@@ -125,7 +125,7 @@ func newAdoptedApp(config dbos.Config, options []Option, logger *slog.Logger) (*
 	a := &adoptedApp{r: r, config: config, launched: make(chan struct{}), stopped: make(chan struct{})}
 	a.runs = plain.NewRuns(plain.Config{
 		Timing: r.config.Timing, Log: r.log, Fence: r.fence, CheckLease: r.checkLease, Trip: r.watchdog.Trip, Verdict: r.watchdog.Verdict(), Claim: a.claim,
-		Traces: &r.traces, Unserved: r.watchdog.ExcusedWithin,
+		Traces: &r.traces, Unserved: r.watchdog.ExcusedWithin, WasRefused: r.loginWatch.noteIfRefused,
 		// The journal is opened later.
 		WasPutBack: func(ctx context.Context, id string, step int) (bool, error) {
 			return r.journal.WasPutBack(ctx, id, step)

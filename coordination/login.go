@@ -14,6 +14,7 @@ import (
 	"github.com/kesita/platform/coordination/event"
 	"github.com/kesita/platform/coordination/internal/admission"
 	"github.com/kesita/platform/coordination/internal/signin"
+	"github.com/kesita/platform/coordination/internal/undocumented"
 	"github.com/kesita/platform/coordination/lease"
 	"github.com/kesita/platform/coordination/loop"
 	"github.com/kesita/platform/coordination/pgerr"
@@ -57,6 +58,16 @@ func (w *loginWatch) refused() bool { return w.since.Load() != nil }
 func (w *loginWatch) isUnneeded(failure error) bool {
 	_, needed := w.needed.Load(refusedUser(failure))
 	return !needed
+}
+
+// noteIfRefused recognises a step that was refused on a goroutine of its own, without its context, by pgx's words in its error.
+func (w *loginWatch) noteIfRefused(step undocumented.Step, fault error) bool {
+	if !signin.Refused(fault) || !step.FailedWith("`user="+refusedUser(fault)+" ") {
+		return false
+	}
+	w.needed.Store(refusedUser(fault), true)
+	w.suspect()
+	return true
 }
 
 // refusedUser returns the user of a failed connection, or "" if the source of its password has failed.

@@ -129,3 +129,29 @@ func TestLogin_ARefusalIsNotBlamedOnTheProbeOrTheScan(t *testing.T) {
 	b.changePassword(t, "another")
 	harness.Await(t, "the watchdog names the login", func() bool { return r.log.count(event.Watchdog, event.Authentication) == 1 })
 }
+
+func TestLogin_FailsNoStepThatIsRefusedOnAnotherGoroutine(t *testing.T) {
+	t.Parallel()
+	b := newBank(t, true)
+	b.d.Exec(t, b.d.AdminURL, `create role reports login password 'secret' in role "`+b.d.Owner.Name+`"`)
+	var reports *pgxpool.Pool
+	b.scripts = map[string]transfer{"report": {func(context.Context, *plainApp, string) error {
+		result := make(chan error)
+		go func() { result <- reports.Ping(t.Context()) }()
+		return <-result
+	}, inTurn()}}
+	a, o := b.open(t, patient()), harness.Watch(t, b.d)
+	reports = a.configuredPool(t, func(c *pgxpool.Config) { c.ConnConfig.User, c.ConnConfig.Password = "reports", "secret" })
+	require.NoError(t, reports.Ping(t.Context()))
+	b.d.Exec(t, b.d.AdminURL, `alter role reports valid until 'yesterday'`)
+	reports.Reset()
+
+	const id = "plain report"
+	_, err := dbos.Enqueue[string](a.sdk, "transfers", "order", id, dbos.WithEnqueueWorkflowID(id))
+	require.NoError(t, err)
+	harness.Await(t, "the worker reports the refusal, or the workflow fails", func() bool {
+		return a.log.count(event.Coordination, event.Authentication) > 0 || o.Text(t, `select status from dbos.workflow_status where workflow_uuid = $1`, id) == "ERROR"
+	})
+	b.d.Exec(t, b.d.AdminURL, `alter role reports valid until 'infinity'`)
+	require.Equal(t, "SUCCESS", endOf(t, o, id))
+}

@@ -57,7 +57,7 @@ func (r *Runs) Fault(ctx context.Context, err error) {
 //
 // A fault that was returned to the step's run or on its goroutine always counts. Any other fault
 // may have reached the step through a goroutine that it started, but more likely concerns other
-// code. Such a fault repeats a step only once.
+// code. Such a fault repeats a step only once, unless it is a refused login that the step's error names.
 func (r *Runs) causeOf(ctx context.Context, own *run, step undocumented.Step, began time.Time) error {
 	r.mu.Lock()
 	ofRun, ofGoroutine, ofProcess := own.last, r.faults.byGoroutine[goroutine.ID()], r.faults.last
@@ -67,6 +67,8 @@ func (r *Runs) causeOf(ctx context.Context, own *run, step undocumented.Step, be
 		return ofRun.err
 	case !ofGoroutine.at.Before(began):
 		return ofGoroutine.err
+	case !ofProcess.at.Before(began) && r.config.WasRefused(step, ofProcess.err):
+		return ofProcess.err
 	case ofProcess.at.Before(began):
 		return nil
 	}

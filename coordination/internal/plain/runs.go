@@ -32,6 +32,8 @@ type Config struct {
 	CheckLease func(ctx context.Context) (left time.Duration, err error)
 	// Unserved reports whether the database or a pool has failed to serve this process within the given time.
 	Unserved func(within time.Duration) bool
+	// WasRefused reports whether a fault is a refused login, with which the step has failed.
+	WasRefused func(step undocumented.Step, fault error) bool
 	// Trip tells the watchdog to end this process. Verdict is closed once the watchdog has decided
 	// to.
 	Trip    func(reason event.Reason, attrs ...slog.Attr)

@@ -11,7 +11,7 @@ import (
 // leaves those out, or each of its restarts would bring the old definitions back.
 //
 // The start has no end that Kesita could see, because applications go on after dbos.Launch. So the caller decides. A schedule that a
-// workflow, a request or a consumer of messages changes is data, and must not be lost.
+// workflow, a request or a goroutine for messages changes is data, and must not be lost.
 func (j Journal) declaresSchedule(ctx context.Context, sql string) bool {
 	if !undocumented.WritesSchedule(sql) || j.Runs.InRun(ctx) || undocumented.InStep() || undocumented.ServesRequest() {
 		return false

@@ -2,6 +2,7 @@ package undocumented
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"slices"
 	"strings"
@@ -105,11 +106,22 @@ type Step struct {
 	Name   string
 	// Began is by this process's clock, rounded down to milliseconds.
 	Began time.Time
+	// failure is the error of a StepFailure: its text, JSON, or gob in base64.
+	failure *string
 }
 
 // StepOf reads the arguments of a StepLookup, a StepSuccess or a StepFailure.
 func StepOf(args []any) Step {
-	return Step{Number: argument[int](args, 1), Name: argument[string](args, 4), Began: time.UnixMilli(argument[int64](args, 5))}
+	return Step{argument[int](args, 1), argument[string](args, 4), time.UnixMilli(argument[int64](args, 5)), argument[*string](args, 3)}
+}
+
+// FailedWith reports whether the step's error contains a text.
+func (s Step) FailedWith(text string) bool {
+	if s.failure == nil {
+		return false
+	}
+	decoded, _ := base64.StdEncoding.DecodeString(*s.failure)
+	return strings.Contains(*s.failure+string(decoded), text)
 }
 
 // Internal reports whether the step is one of the SDK's own operations, such as a sleep or a send.
