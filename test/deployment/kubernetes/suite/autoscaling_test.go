@@ -34,7 +34,7 @@ func TestAutoscaling(t *testing.T) {
 	c.installKEDA(t) // first, so that it is removed last
 	s := &scaled{shop: c.deployShop(t, "scaled")}
 	c.resolve(t, "keda-operator", s.namespace, s.namespace+"-console")
-	s.users = parts{c.newUser(t, s.namespace, "review"), c.newUser(t, s.namespace, "plan"), c.newUser(t, s.namespace, "apply")}
+	s.users = teamUsers{c.newUser(t, s.namespace, "review"), c.newUser(t, s.namespace, "plan"), c.newUser(t, s.namespace, "apply")}
 	s.grant(t, s.namespace, s.users, "shop")
 	scenario.Run(t, s, autoscalingSteps)
 }
@@ -42,7 +42,7 @@ func TestAutoscaling(t *testing.T) {
 // scaled is a shop whose workers KEDA scales.
 type scaled struct {
 	*shop
-	users parts
+	users teamUsers
 }
 
 // plan saves a plan, as the pipeline does, and returns a function that applies it. Both have the rights of the guide.

@@ -48,7 +48,7 @@ type pipeline struct {
 	// state is the namespace of production's state.
 	state       string
 	stagingUser user
-	users       parts
+	users       teamUsers
 
 	// These are set once the first release runs. first is its commit.
 	first string
@@ -63,7 +63,7 @@ func (c *kubernetes) setUpPipeline(t *testing.T) *pipeline {
 	staging := c.surround(t, "staging", "product", "corpus")
 	state := c.createNamespace(t, "staging-state", "restricted")
 	p.stagingUser = c.newUser(t, state, "staging")
-	staging.grant(t, state, parts{p.stagingUser, p.stagingUser, p.stagingUser}, "product", "corpus")
+	staging.grant(t, state, teamUsers{p.stagingUser, p.stagingUser, p.stagingUser}, "product", "corpus")
 	staging.writeFoundation(t, filepath.Join(p.Root, stagingRoot), state, staging.bundledServices(nil))
 	restricted := *staging
 	restricted.kubernetes = c.as(t, p.stagingUser.kubeconfig)
@@ -73,7 +73,7 @@ func (c *kubernetes) setUpPipeline(t *testing.T) *pipeline {
 	p.production.nameless = true
 	p.production.furnish(t, "product", "corpus")
 	p.state = c.createNamespace(t, "production-state", "restricted")
-	p.users = parts{c.newUser(t, p.state, "review"), c.newUser(t, p.state, "plan"), c.newUser(t, p.state, "apply")}
+	p.users = teamUsers{c.newUser(t, p.state, "review"), c.newUser(t, p.state, "plan"), c.newUser(t, p.state, "apply")}
 	p.production.grant(t, p.state, p.users, "product", "corpus")
 	policy := map[string]any{"from": []map[string]string{{"namespace": "monitoring"}, {"cidr": "192.0.2.0/24"}}}
 	p.production.writeFoundation(t, filepath.Join(p.Root, productionRoot), p.state, p.production.bundledServices(policy))

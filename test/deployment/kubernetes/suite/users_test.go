@@ -47,11 +47,11 @@ func (u user) in(folder string) *terraform.Options {
 	return options
 }
 
-// parts are the users who review, plan and apply a site.
-type parts struct{ review, plan, apply user }
+// teamUsers are the users who review, plan and apply a site.
+type teamUsers struct{ review, plan, apply user }
 
 // grant runs the commands of the guide's section on permissions. state is the namespace of the site's state.
-func (s *site) grant(t *testing.T, state string, to parts, services ...string) {
+func (s *site) grant(t *testing.T, state string, to teamUsers, services ...string) {
 	rollouts := []string{s.namespace + "-console-rollout"}
 	for _, service := range services {
 		rollouts = append(rollouts, s.namespace+"-"+service+"-rollout")
