@@ -286,7 +286,7 @@ func (s *step) noteTemporary(err error, tried time.Time) {
 // unreachable, it keeps asking until the lease is confirmed or lost, or the budget is used up. It gives up at
 // once if the worker's login is refused, so that a peer can run the step.
 func (s *step) awaitLease(ctx, limited context.Context) error {
-	if s.fenced && !s.refused && s.disconnected.IsZero() {
+	if s.fenced && !s.refused {
 		return nil
 	}
 	for logged := false; ; logged = true {
