@@ -98,7 +98,7 @@ func TestInspect_RefusesWhatCannotWorkWithItsCause(t *testing.T) {
 		"cannot add their arguments":        {config: v1.Config{Cmd: shell("shop migrate\nshop serve")}},
 		"needs /bin/bash":                   {config: v1.Config{Cmd: w("/bash.sh shop")}},
 		"no program /loop":                  {config: v1.Config{Cmd: w("/loop")}},
-		"may not use /root":                 {config: v1.Config{Cmd: w("shop"), WorkingDir: "/root/"}},
+		"may not use /root":                 {config: v1.Config{Cmd: w("shop"), WorkingDir: "/root"}},
 		"its user nobody is not in":         {config: v1.Config{Cmd: w("shop"), User: "nobody"}},
 		"no program /app/shop":              {v1.Config{Cmd: w("/app/shop")}, []entry{{name: "app/.wh.shop"}}},
 		"none of its programs links Kesita": {v1.Config{Cmd: w("shop")}, []entry{{name: "app/shop", mode: 0o755}}},
