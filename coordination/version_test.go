@@ -264,7 +264,11 @@ func TestKeptWorkersFireNoSchedule(t *testing.T) {
 	}
 	r.startScheduled("one", kept)
 	old := startPlain("one", kept)
-	require.NoError(t, dbos.CreateSchedule(old.sdk, dbos.ScheduleSpec{ScheduleName: "each-second", WorkflowName: "plain-tick", Schedule: "* * * * * *"}))
+	created := make(chan error)
+	go func() { // as a request would, because a kept worker leaves out the schedules of its start
+		created <- dbos.CreateSchedule(old.sdk, dbos.ScheduleSpec{ScheduleName: "each-second", WorkflowName: "plain-tick", Schedule: "* * * * * *"})
+	}()
+	require.NoError(t, <-created)
 	began := o.Text(t, `select now()::text`)
 	o.Await(t, "true", `select now() > $1::text::timestamptz + interval '3 s'`, began)
 	const fired = `select coalesce(string_agg(distinct name || ' ' || application_version, ', '), '') from dbos.workflow_status where name like '%tick'`

@@ -65,7 +65,7 @@ func general() []Variable {
 			About: "the installation from which the database is handed over, as after a restore",
 		},
 		{
-			Name: FailedMigrations, Default: "0", Accepts: "a whole number", ReadBy: []Program{ByMigration},
+			Name: FailedMigrations, Accepts: "a whole number", ReadBy: []Program{ByMigration},
 			About: "set by the Kubernetes Job; from 2 on, the migration does nothing and exits with 0, so that the apply can report the failures",
 		},
 		{
