@@ -5,12 +5,16 @@ import (
 	"regexp"
 )
 
-// ofImage returns the variables with which the modules run an adopted application's image as something other than a worker.
+// ofImage returns the variables with which the modules run an image as something other than a worker.
 func ofImage() []Variable {
 	return []Variable{
 		{
 			Name: ImageDigest, Accepts: "sha256: and 64 hexadecimal digits", ReadBy: []Program{ByOperator},
 			About: "the image that runs adopt; when it returns in a rollback, the application's own migration is left out",
+		},
+		{
+			Name: FailedMigrations, Accepts: "a whole number", ReadBy: []Program{ByMigration},
+			About: "set by the Kubernetes Job; from 2 on, the migration does nothing and exits with 0, so that the apply can report the failures",
 		},
 		{
 			Name: Command, Accepts: "one of the operator's commands", ReadBy: []Program{ByAdopted},

@@ -65,10 +65,6 @@ func general() []Variable {
 			About: "the installation from which the database is handed over, as after a restore",
 		},
 		{
-			Name: FailedMigrations, Accepts: "a whole number", ReadBy: []Program{ByMigration},
-			About: "set by the Kubernetes Job; from 2 on, the migration does nothing and exits with 0, so that the apply can report the failures",
-		},
-		{
 			Name: DrainTime, Default: "15s", Accepts: "a duration from 0s to 30m", ReadBy: worker,
 			About: "how long a stopping worker lets its running steps finish; TIMING scales the default and the maximum",
 		},

@@ -51,7 +51,11 @@ func TestTheRecoveryPageShowsWhatHappens(t *testing.T) {
 			o.Open(t, "a")
 			o.AwaitStatus(t, "SUCCESS", "a")
 			sequence.CompareWorkflow(t, d.Connect(t, d.OwnerURL), fault, "a")
-			why := map[string]string{"early kill": "had no connection left", "early freeze": "had fallen silent", "stop": "had stopped in order"}[fault]
+			if fault == "stop" {
+				awaitConsole(t, viewer.Of(t, d), "Nothing is stuck", "Takeovers None.", "hand their workflows over")
+				return
+			}
+			why := map[string]string{"early kill": "had no connection left", "early freeze": "had fallen silent"}[fault]
 			awaitConsole(t, viewer.Of(t, d), "Nothing is stuck", "a was put back when", cmp.Or(why, "had expired"))
 		})
 	}

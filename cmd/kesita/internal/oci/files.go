@@ -52,7 +52,7 @@ func readFiles(image v1.Image) (files, error) {
 			}
 		}
 		if err == nil {
-			header.Name = path.Join("/", header.Name)
+			header.Name = path.Clean("/" + header.Name)
 			if _, hidden := all[header.Name]; !hidden { // the top layer comes first
 				all[header.Name], err = readFile(header, archive)
 			}
