@@ -52,11 +52,10 @@ ci() {
 	remaining_tests
 	# These have no deadlines, and use the processor time that the following stages leave while they wait for workers.
 	priority=10 stages style vulnerabilities modules &
-	stages compat
-	# The failure tests start dozens of workers at once, and those of "processes" compile programs. Together they would starve each other.
-	ADOPTED=false together failures nemesis
-	stages processes
+	stages compat processes
 	wait
+	# The failure tests start dozens of workers at once. Beside a compiler or a linter, those would miss their deadlines.
+	ADOPTED=false together failures nemesis
 	# Alone, because its workers have half a second to connect through TLS and PgBouncer, which a busy machine does not allow.
 	ADOPTED=true stages nemesis
 }
