@@ -3,6 +3,8 @@ terraform {
   required_version = ">= 1.11"
 
   required_providers {
+    # A caller can pass only a provider that is declared here.
+    # tflint-ignore: terraform_unused_required_providers
     kubernetes = {
       source  = "hashicorp/kubernetes"
       version = "~> 3.1, != 3.2.0"
